@@ -6,6 +6,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -37,7 +38,6 @@ public final class MemoryArrival implements AutoCloseable {
     private static final long QUIET_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final long MAX_POSTPONED_NS = TimeUnit.MINUTES.toNanos(1);
     private static final int MAX_AWAITED = 64;
-    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     /** Receives progress events. It is called on the loading threads and must not block. */
     public interface Listener {
@@ -183,9 +183,7 @@ public final class MemoryArrival implements AutoCloseable {
                 LockSupport.parkNanos(QUIET_POLL_NS);
                 continue;
             }
-            while (isLoading() && !tryFill(fetch(pieces), scratch, pieces)) {
-                LockSupport.parkNanos(RETRY_NS);
-            }
+            RetryPolicy.STEADY.await(() -> !isLoading() || tryFill(fetch(pieces), scratch, pieces));
         }
     }
 
@@ -204,7 +202,7 @@ public final class MemoryArrival implements AutoCloseable {
                     open.clear(piece);
                 }
             }
-            if (System.nanoTime() - lookedNs > RETRY_NS) {
+            if (System.nanoTime() - lookedNs > RetryPolicy.STEADY.delay().toNanos()) {
                 lookedNs = System.nanoTime();
                 open.stream().forEach(piece -> coming.computeIfAbsent(piece, this::fetch));
                 openBefore.and(open);

@@ -1,6 +1,8 @@
 package dev.stardust.chunk.file;
 
 import dev.stardust.cluster.background.ShutdownHook;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -15,8 +17,6 @@ import java.util.List;
  * <p>Internal: not part of the supported API.
  */
 public final class TemporaryDirectory implements AutoCloseable {
-    /** The owner keeps running during the shutdown, and may add a file while the directory is being removed. */
-    private static final int ATTEMPTS = 3;
 
     private final Path path;
     private final Thread owner = Thread.currentThread();
@@ -54,14 +54,19 @@ public final class TemporaryDirectory implements AutoCloseable {
 
     private void removeOnShutdown() {
         RunningTools.cancel(owner).join();
-        for (int attempt = 1; attempt <= ATTEMPTS && Files.exists(path); attempt++) {
+        // The owner keeps running during the shutdown, and may add a file while the directory is being removed.
+        IOException failure = null;
+        Retry retry = RetryPolicy.IMMEDIATE.start();
+        do {
             try {
                 remove(path);
+                failure = null;
             } catch (IOException e) {
-                if (attempt == ATTEMPTS) {
-                    throw new UncheckedIOException(e);
-                }
+                failure = e;
             }
+        } while (Files.exists(path) && retry.pause());
+        if (failure != null && Files.exists(path)) {
+            throw new UncheckedIOException(failure);
         }
     }
 

@@ -1,2 +1,6 @@
-/** Outgoing HTTP: proxies from the environment, and private certificate authorities. Internal: not part of the supported API. */
+/**
+ * Outgoing HTTP: proxies from the environment, private certificate authorities, redirects and range requests.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.chunk.http;

@@ -3,6 +3,7 @@ package dev.stardust.chunk.oci;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
+import dev.stardust.chunk.http.RedirectPolicy;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -117,7 +118,7 @@ final class Authorization {
         }
         URI realm = http.follow(at, words.getOrDefault("realm", ""));
         String form = form(words.get("service"), scope(at, words.get("scope")));
-        Login shown = Leading.mayReceiveLogin(at.getHost(), realm.getHost()) ? login : null;
+        Login shown = RedirectPolicy.mayReceiveLogin(at.getHost(), realm.getHost()) ? login : null;
         withheldFrom = login != null && shown == null ? realm.getHost() : null;
         HttpURLConnection response;
         int status;

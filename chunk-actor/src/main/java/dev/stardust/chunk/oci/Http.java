@@ -1,6 +1,7 @@
 package dev.stardust.chunk.oci;
 
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.http.RedirectPolicy;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -81,7 +82,8 @@ final class Http {
 
     /** Resolves a location that the response from {@code from} names, if the registry may redirect there. */
     URI follow(URI from, String location) throws IOException {
-        return Leading.follow("the registry " + source.host(), source.address(""), from, location, access.proxies());
+        return RedirectPolicy.follow(
+                "the registry " + source.host(), source.address(""), from, location, access.proxies());
     }
 
     static int status(HttpURLConnection http) throws IOException {

@@ -4,18 +4,20 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.http.RangeException;
+import dev.stardust.chunk.http.RangeReader;
 import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,13 +45,11 @@ import javax.net.ssl.SSLException;
 final class RegistryClient {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_REDIRECTS = 5;
-    private static final int TRIES = 4;
+    private static final RetryPolicy REQUESTS =
+            RetryPolicy.everyMs(2_000).doublingTo(Duration.ofSeconds(8)).attempts(4);
+    private static final RetryPolicy DOWNLOADS = RetryPolicy.STEADY.attempts(4);
     private static final int MAX_WAIT_S = 60;
-    private static final int PIECE_BYTES = 1 << 16;
     private static final int MAX_TAGS_SHOWN = 10;
-
-    /** The minimum progress of a download per minute. A slower download counts as stalled. */
-    private static final long LEAST_BYTES = 1 << 16;
 
     private static final int HTTP_TOO_MANY = 429;
     private static final int HTTP_RANGE = 416;
@@ -91,7 +91,7 @@ final class RegistryClient {
         URI at = address;
         Set<Authorization> renewed = new HashSet<>();
         int redirects = 0;
-        for (int tries = 1; ; ) {
+        for (Retry retry = REQUESTS.start(); ; ) {
             Authorization current = authorizationFor(at);
             String shown = current.header();
             HttpURLConnection http;
@@ -100,14 +100,14 @@ final class RegistryClient {
                 http = requests.send(method, at, with(headers, shown), body);
                 status = Http.status(http);
             } catch (ConnectionSetupException e) {
-                if (!e.isRetryable() || ++tries > TRIES) {
+                if (!e.isRetryable() || !retry.failed()) {
                     throw unreachable(at, e);
                 }
                 continue;
             } catch (ConnectException | UnknownHostException | SSLException e) {
                 throw unreachable(at, e);
             } catch (IOException e) {
-                if (++tries > TRIES) {
+                if (!retry.failed()) {
                     throw new ClusterException(
                             ErrorCode.TIMEOUT,
                             "the connection to the registry " + source.host() + " was interrupted: " + e.getMessage(),
@@ -130,8 +130,8 @@ final class RegistryClient {
             } else if ((status == HTTP_TOO_MANY
                             || status == HttpURLConnection.HTTP_UNAVAILABLE
                             || HttpAccess.isOriginFailure(status))
-                    && tries < TRIES) {
-                await(http, tries++);
+                    && retry.failed()) {
+                await(http, REQUESTS.delay(retry.failures()));
             } else {
                 return http;
             }
@@ -183,8 +183,8 @@ final class RegistryClient {
         return String.valueOf(e.getMessage()).contains("alert");
     }
 
-    private void await(HttpURLConnection http, int tries) throws IOException {
-        long seconds = retryAfter(http.getHeaderField("Retry-After"), 1L << tries);
+    private void await(HttpURLConnection http, Duration backOff) throws IOException {
+        long seconds = retryAfter(http.getHeaderField("Retry-After"), backOff.toSeconds());
         Http.error(http);
         if (seconds > MAX_WAIT_S) {
             throw new ClusterException(
@@ -308,7 +308,7 @@ final class RegistryClient {
      * @param added receives the bytes downloaded, and negative numbers for discarded bytes
      */
     void download(Blob blob, Path part, LongConsumer added) throws IOException {
-        for (int failures = 0; size(part) < blob.size(); ) {
+        for (Retry retry = DOWNLOADS.start(); size(part) < blob.size(); ) {
             long before = size(part);
             IOException why = null;
             try {
@@ -320,17 +320,17 @@ final class RegistryClient {
             } catch (IOException e) {
                 why = e;
             }
-            failures = size(part) - before >= LEAST_BYTES ? 0 : failures + 1;
-            if (size(part) < blob.size() && failures >= TRIES) {
+            if (size(part) == blob.size() || size(part) - before >= RangeReader.LEAST_BYTES) {
+                retry.reset();
+            } else if (retry.failed()) {
+                pause(DOWNLOADS.delay().toSeconds());
+            } else {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
                         "a layer download from the registry " + source.host() + " keeps failing at byte " + size(part)
                                 + " of " + blob.size() + (why == null ? "" : " (" + why.getMessage() + ")")
                                 + ": try again to resume the download",
                         why);
-            }
-            if (failures > 0 && size(part) < blob.size()) {
-                pause(1);
             }
         }
     }
@@ -340,62 +340,45 @@ final class RegistryClient {
     }
 
     private void continueWith(Blob blob, Path part, long have, LongConsumer added) throws IOException {
-        Map<String, String> range = have == 0 ? Map.of() : Map.of("Range", "bytes=" + have + "-");
-        HttpURLConnection http = send("GET", source.address("blobs/" + blob.digest()), range, null);
-        int status = Http.status(http);
-        long from = status == HttpURLConnection.HTTP_PARTIAL ? have : 0;
-        if (status == HTTP_RANGE || (from > 0 && !startsAt(http, from))) {
-            Http.error(http);
-            Files.delete(part);
-            added.accept(-have);
-            return;
-        }
-        if (status != HttpURLConnection.HTTP_OK && status != HttpURLConnection.HTTP_PARTIAL) {
-            throw failure(http, "a layer");
-        }
-        added.accept(from - have);
-        try (InputStream in = http.getInputStream();
-                FileChannel out = FileChannel.open(part, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            out.truncate(from).position(from);
-            copy(in, out, new FreeSpaceReserve(part.getParent()), blob, from, added);
-        } finally {
-            http.disconnect();
-        }
-    }
-
-    private static boolean startsAt(HttpURLConnection http, long from) {
-        return String.valueOf(http.getHeaderField("Content-Range")).startsWith("bytes " + from + "-");
-    }
-
-    private static void copy(
-            InputStream in, FileChannel out, FreeSpaceReserve reserve, Blob blob, long from, LongConsumer added)
-            throws IOException {
-        byte[] piece = new byte[PIECE_BYTES];
-        long at = from;
-        long counted = from;
-        long since = System.nanoTime();
-        for (int n = in.read(piece); n >= 0; n = in.read(piece)) {
-            if (n > blob.size() - at) {
+        RangeReader reader =
+                new RangeReader(range -> send("GET", source.address("blobs/" + blob.digest()), range, null));
+        try (RangeReader.Response response = reader.get(have, RangeReader.TO_END)) {
+            if (response.hasContent()) {
+                added.accept(response.offset() - have);
+                copy(response, blob, part, added);
+                return;
+            }
+            if (response.status() != HTTP_RANGE) {
+                throw failure(response.connection(), "a layer");
+            }
+        } catch (RangeException e) {
+            if (e.reason() == RangeException.Reason.TOO_LONG) {
                 throw new BadArchiveException(
-                        blob.digest() + " is longer than its declared size of " + blob.size() + " bytes");
+                        blob.digest() + " is longer than its declared size of " + blob.size() + " bytes", e);
             }
-            for (ByteBuffer bytes = ByteBuffer.wrap(piece, 0, n); bytes.hasRemaining(); ) {
-                out.write(bytes);
-            }
-            at += n;
-            added.accept(n);
-            reserve.recordWrite(n);
-            if (Thread.currentThread().isInterrupted()) {
-                throw new InterruptedIOException(
-                        "the download was cancelled because another layer could not be fetched");
-            }
-            if (System.nanoTime() - since > TimeUnit.MINUTES.toNanos(1)) {
-                if (at - counted < LEAST_BYTES) {
-                    throw new IOException("received fewer than " + LEAST_BYTES + " bytes in a minute");
+        }
+        // The registry cannot resume at this offset, so the next attempt requests the whole blob.
+        Files.deleteIfExists(part);
+        added.accept(-have);
+    }
+
+    private static void copy(RangeReader.Response response, Blob blob, Path part, LongConsumer added)
+            throws IOException {
+        try (FileChannel out = FileChannel.open(part, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            out.truncate(response.offset()).position(response.offset());
+            FreeSpaceReserve reserve = new FreeSpaceReserve(part.getParent());
+            response.copyTo(blob.size(), piece -> {
+                int n = piece.remaining();
+                while (piece.hasRemaining()) {
+                    out.write(piece);
                 }
-                counted = at;
-                since = System.nanoTime();
-            }
+                added.accept(n);
+                reserve.recordWrite(n);
+                if (Thread.currentThread().isInterrupted()) {
+                    throw new InterruptedIOException(
+                            "the download was cancelled because another layer could not be fetched");
+                }
+            });
         }
     }
 

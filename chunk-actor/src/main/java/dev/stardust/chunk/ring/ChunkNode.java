@@ -11,6 +11,8 @@ import dev.stardust.chunk.store.RemoteTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -48,7 +50,7 @@ public final class ChunkNode implements AutoCloseable {
     static final int MAX_REPLIES = 8;
 
     /** A chunk may be evicted between its fetch and its use. */
-    static final int FETCH_ATTEMPTS = 3;
+    static final RetryPolicy READS = RetryPolicy.IMMEDIATE.attempts(4);
 
     private static final int BLOCKING_THREADS = 4;
     private static final long SUSPECT_NS = TimeUnit.SECONDS.toNanos(10);
@@ -143,7 +145,7 @@ public final class ChunkNode implements AutoCloseable {
      */
     public List<StoredChunk> read(List<ChunkId> ids) throws IOException {
         Map<ChunkId, StoredChunk> found = new ConcurrentHashMap<>();
-        for (int attempt = 0; ; attempt++) {
+        for (Retry retry = READS.start(); ; ) {
             for (ChunkId id : ids) {
                 if (!found.containsKey(id)) {
                     readLocal(id).ifPresent(chunk -> found.put(id, chunk));
@@ -154,7 +156,7 @@ public final class ChunkNode implements AutoCloseable {
             if (missing.isEmpty()) {
                 return ids.stream().map(found::get).toList();
             }
-            if (attempt == FETCH_ATTEMPTS) {
+            if (!retry.failed()) {
                 throw new ChunkMissingException(missing.get(0));
             }
             try {

@@ -8,6 +8,7 @@ import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.retry.Retry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -58,7 +59,7 @@ public final class RingTier implements ChunkTier {
     @Override
     public byte[] fetch(ChunkId id) throws IOException {
         Optional<byte[]> here = read(id);
-        for (int i = 0; here.isEmpty() && i < ChunkNode.FETCH_ATTEMPTS; i++) {
+        for (Retry retry = ChunkNode.READS.start(); here.isEmpty() && retry.failed(); ) {
             await(List.of(id));
             here = read(id);
         }

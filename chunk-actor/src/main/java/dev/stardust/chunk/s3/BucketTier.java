@@ -12,10 +12,12 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
@@ -51,8 +53,10 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     /** The leader continues a download that has made no progress for this long. VMs start first in this time. */
     private static final long DOWNLOAD_AFTER_NS = TimeUnit.SECONDS.toNanos(30);
 
-    private static final int TAKE_OVER_ATTEMPTS = 10;
-    private static final int MAX_BACKOFF_POLLS = 8;
+    private static final RetryPolicy TAKE_OVER = RetryPolicy.IMMEDIATE.attempts(10);
+    private static final int MAX_SKIPPED_POLLS = 8;
+    private static final RetryPolicy UPLOADS = RetryPolicy.everyMs(0)
+            .increasing(Duration.ofMillis(POLL_MS), Duration.ofMillis(MAX_SKIPPED_POLLS * POLL_MS));
 
     private final ChunkNode node;
     private final Registry registry;
@@ -307,7 +311,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
             if (failures == 0 && !background.isShutdown()) {
                 LOG.warn("a request to a bucket failed, will retry: {}", e.getMessage());
             }
-            pollsToSkip = Math.min(MAX_BACKOFF_POLLS, failures++);
+            pollsToSkip = (int) (UPLOADS.delay(++failures).toMillis() / POLL_MS);
         }
     }
 
@@ -335,7 +339,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                     state.requestEncryption();
                     pollsToSkip = 1;
                 } else if (plain.bytes() > 0 && !plain.convertible()) {
-                    pollsToSkip = MAX_BACKOFF_POLLS;
+                    pollsToSkip = MAX_SKIPPED_POLLS;
                 }
             }
         }
@@ -365,17 +369,11 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     /** Finishes a recorded download now, unless it has finished. Blocks. */
     public void download(BucketEntry started, Progress progress) throws IOException {
-        for (int attempt = 1; ; attempt++) {
-            try {
-                downloadOnce(started, progress);
-                return;
-            } catch (BucketDownload.SupersededException e) {
-                // The leader had begun the same download. The next attempt takes it over.
-                if (attempt == TAKE_OVER_ATTEMPTS) {
-                    throw e;
-                }
-            }
-        }
+        // The leader may have started the same download. The next attempt takes it over.
+        TAKE_OVER.call(BucketDownload.SupersededException.class::isInstance, () -> {
+            downloadOnce(started, progress);
+            return null;
+        });
     }
 
     private void downloadOnce(BucketEntry started, Progress progress) throws IOException {

@@ -6,8 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
@@ -87,31 +85,6 @@ class ReferenceTest {
                 some.sources(some.reference("quay.io/a/b"), false).get(0).toString());
         assertThrows(ClusterException.class, () -> some.sources(docker, true));
         assertThrows(ClusterException.class, () -> new Registries("a/b", ""));
-    }
-
-    /** Tests only the address rules; no request is sent. */
-    @Test
-    void aRegistryCannotRedirectToAMorePrivateNetwork() throws UnknownHostException {
-        int internet = Leading.depth(InetAddress.getByName("192.0.2.1"));
-        int network = Leading.depth(InetAddress.getByName("10.1.2.3"));
-        int machine = Leading.depth(InetAddress.getLoopbackAddress());
-        int link = Leading.depth(InetAddress.getByName("fe80::1"));
-        assertEquals(network, Leading.depth(InetAddress.getByName("fd00::1")));
-        assertEquals(network, Leading.depth(InetAddress.getByName("100.64.0.1")));
-        assertTrue(Leading.mayRedirect(internet, internet) && Leading.mayRedirect(machine, network));
-        assertFalse(Leading.mayRedirect(internet, network) || Leading.mayRedirect(network, machine));
-        assertFalse(Leading.mayRedirect(machine, link));
-    }
-
-    @Test
-    void loginsStayInTheirDomain() {
-        assertTrue(Leading.mayReceiveLogin("registry-1.docker.io", "auth.docker.io"));
-        assertTrue(Leading.mayReceiveLogin("registry.gitlab.com", "gitlab.com"));
-        assertTrue(Leading.mayReceiveLogin("127.0.0.1", "127.0.0.1"));
-        assertFalse(Leading.mayReceiveLogin("127.0.0.1", "1.0.0.1"));
-        assertFalse(Leading.mayReceiveLogin("quay.io", "evil.io"));
-        assertFalse(Leading.mayReceiveLogin("shop.co.uk", "evil.co.uk"));
-        assertFalse(Leading.mayReceiveLogin("registry-1.docker.io", "auth.docker.io.evil.com"));
     }
 
     @Test

@@ -2,13 +2,13 @@ package dev.stardust.cluster.registry;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.client.RaftClientRpc;
 import org.apache.ratis.grpc.GrpcFactory;
@@ -36,7 +36,8 @@ import org.slf4j.LoggerFactory;
  */
 final class LeaderClient {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderClient.class);
-    private static final long RETRY_MS = 100;
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.POLL.withJitter();
+    private static final RetryPolicy AFTER_REDIRECT = RetryPolicy.everyMs(10);
 
     private final RaftServerSupervisor host;
     private final Lane lane;
@@ -167,14 +168,14 @@ final class LeaderClient {
             RaftPeerId target = suggested != null ? suggested.getId() : known.orElse(null);
             // A leader that has committed nothing new serves its own reads without contacting the others.
             if (target == null || (listens && target.equals(host.selfId()))) {
-                schedule(this::attempt, RETRY_MS);
+                schedule(this::attempt, RetryPolicy.POLL.delayMs());
                 return;
             }
             long limitMs = Math.min(RatisConfig.ATTEMPT_MS, TimeUnit.NANOSECONDS.toMillis(leftNs) + 1);
             CompletableFuture<RaftClientReply> sent = send(target, suggested);
             var unused = sent.orTimeout(limitMs, TimeUnit.MILLISECONDS)
                     .whenComplete((reply, error) -> schedule(() -> answered(target, now, reply, error), 0));
-            schedule(() -> giveUpIfDeposed(sent, target, known), RETRY_MS);
+            schedule(() -> giveUpIfDeposed(sent, target, known), RetryPolicy.POLL.delayMs());
         }
 
         /**
@@ -189,7 +190,7 @@ final class LeaderClient {
             if (leader.isPresent() && !leader.equals(knownThen) && !leader.get().equals(target)) {
                 sent.completeExceptionally(new IOException(target + " is no longer the leader"));
             } else {
-                schedule(() -> giveUpIfDeposed(sent, target, knownThen), RETRY_MS);
+                schedule(() -> giveUpIfDeposed(sent, target, knownThen), RetryPolicy.POLL.delayMs());
             }
         }
 
@@ -227,10 +228,10 @@ final class LeaderClient {
             }
             last = failure;
             LOG.debug("{}: request to {} failed, retrying", what, target, failure);
-            long delayMs = RETRY_MS + ThreadLocalRandom.current().nextLong(RETRY_MS);
+            long delayMs = AFTER_FAILURE.delayMs();
             if (failure instanceof NotLeaderException notLeader && notLeader.getSuggestedLeader() != null) {
                 suggestion = notLeader.getSuggestedLeader();
-                delayMs = RETRY_MS / 10;
+                delayMs = AFTER_REDIRECT.delayMs();
             }
             if (!target.equals(host.selfId()) && error != null) {
                 // One error closes the whole stream of Ratis's client. Without a new stream, every later call would

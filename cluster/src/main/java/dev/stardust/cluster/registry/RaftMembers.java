@@ -1,12 +1,14 @@
 package dev.stardust.cluster.registry;
 
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -23,7 +25,6 @@ import org.slf4j.LoggerFactory;
  */
 final class RaftMembers {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMembers.class);
-    private static final long RETRY_MS = 200;
 
     /** Voters and listeners. */
     record Membership(List<RaftPeer> voters, List<RaftPeer> listeners) {
@@ -121,9 +122,10 @@ final class RaftMembers {
     }
 
     private Membership changeBlocking(UnaryOperator<Membership> wanted, long deadlineMs, String what) {
-        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(deadlineMs);
+        Retry retry =
+                RetryPolicy.everyMs(200).within(Duration.ofMillis(deadlineMs)).start();
         Exception last = null;
-        while (System.nanoTime() - deadlineNs < 0) {
+        do {
             try {
                 RaftConfiguration conf =
                         host.configuration().orElseThrow(() -> new IOException("the Raft server has not started"));
@@ -150,14 +152,13 @@ final class RaftMembers {
                 last = e;
                 LOG.debug("{}: retrying", what, e);
             }
-            sleep(what);
-        }
+        } while (sleep(retry, what));
         throw new RegistryException(what + ": timed out after " + deadlineMs + " ms", last);
     }
 
-    private static void sleep(String what) {
+    private static boolean sleep(Retry retry, String what) {
         try {
-            Thread.sleep(RETRY_MS);
+            return retry.sleep();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new RegistryException(what + ": interrupted", e);

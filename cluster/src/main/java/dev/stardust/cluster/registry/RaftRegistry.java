@@ -3,9 +3,11 @@ package dev.stardust.cluster.registry;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.metrics.Measurements;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -36,7 +38,6 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftRegistry.class);
     private static final long CHECK_MS = 1_000;
     private static final long MEMBERS_DEADLINE_MS = 60_000;
-    private static final long ADDED_POLL_MS = 20;
 
     /** A peer's role in Raft. */
     public enum Role {
@@ -208,13 +209,9 @@ public final class RaftRegistry implements Registry, AutoCloseable {
      * @throws RegistryException on timeout
      */
     public void awaitAdded(long timeoutMs) throws InterruptedException {
-        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
-        while (!isAdded()) {
-            if (System.nanoTime() - deadlineNs >= 0) {
-                throw new RegistryException("peer " + settings.peerId() + " received no confirmation within "
-                        + timeoutMs + " ms that it was added to the cluster");
-            }
-            Thread.sleep(ADDED_POLL_MS);
+        if (!RetryPolicy.everyMs(20).within(Duration.ofMillis(timeoutMs)).awaitInterruptibly(this::isAdded)) {
+            throw new RegistryException("peer " + settings.peerId() + " received no confirmation within " + timeoutMs
+                    + " ms that it was added to the cluster");
         }
     }
 

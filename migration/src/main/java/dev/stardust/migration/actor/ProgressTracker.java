@@ -15,7 +15,7 @@ import java.util.Map;
 
 /** Records the progress of this host's recent outgoing migrations, for clients to query. */
 final class ProgressTracker {
-    private static final int MAX_ATTEMPTS = 200;
+    private static final int MAX_ENTRIES = 200;
 
     private static final class AttemptProgress {
         private final long startedNs = System.nanoTime();
@@ -35,7 +35,7 @@ final class ProgressTracker {
     private final Map<String, AttemptProgress> pages = new LinkedHashMap<>() {
         @Override
         protected boolean removeEldestEntry(Map.Entry<String, AttemptProgress> eldest) {
-            return size() > MAX_ATTEMPTS;
+            return size() > MAX_ENTRIES;
         }
     };
 

@@ -2,6 +2,7 @@ package dev.stardust.migration.worker;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -20,8 +21,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.agrona.UnsafeApi;
 import org.agrona.concurrent.IdleStrategy;
 
@@ -31,8 +30,7 @@ import org.agrona.concurrent.IdleStrategy;
  */
 final class ReceiveSession {
     private static final int FRAGMENTS_PER_POLL = 256;
-    private static final int START_POLLS = 20;
-    private static final long START_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final RetryPolicy START_WAIT = RetryPolicy.everyMs(50).attempts(20);
 
     private final HostedMachine vm;
     private final LocalMachine machine;
@@ -103,9 +101,7 @@ final class ReceiveSession {
      * downtime.
      */
     private void awaitStart() {
-        for (int look = 0; look < START_POLLS && !stopped && machine.statusNow().phase() == Phase.PAUSED; look++) {
-            LockSupport.parkNanos(START_POLL_NS);
-        }
+        START_WAIT.await(() -> stopped || machine.statusNow().phase() != Phase.PAUSED);
     }
 
     /** Maps the received pages, because only mapped pages count towards the VM's memory use. */

@@ -2,6 +2,8 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.ShutdownHook;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.local.Polling;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Nodes;
@@ -9,9 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.LockSupport;
 
 /** Boots a small Linux on each hypervisor of a host for {@code stardust doctor}, and removes the VM again. */
 final class BootCheck {
@@ -19,7 +19,6 @@ final class BootCheck {
     private static final int UNFIT_KVM_TIMEOUT_S = 10;
 
     private static final int REMOVE_TIMEOUT_MS = 60_000;
-    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final ApiClient client;
     private final Nodes.Self host;
@@ -125,8 +124,8 @@ final class BootCheck {
     }
 
     private String awaitExit(String name, JsonNode job, int limitS) {
-        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(limitS);
-        while (System.nanoTime() - deadlineNs < 0) {
+        Retry retry = RetryPolicy.everyMs(200).withinSeconds(limitS).start();
+        do {
             JsonNode state = state(job);
             if (state.path("state").asText().equals("failed")) {
                 return state.path("message").asText();
@@ -140,8 +139,7 @@ final class BootCheck {
                                     + vm.path("reason").asText() + ")";
                 }
             }
-            LockSupport.parkNanos(POLL_NS);
-        }
+        } while (retry.pause());
         return "the guest did not finish within " + limitS + " s";
     }
 

@@ -2,6 +2,8 @@ package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.cluster.background.ShutdownHook;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.local.FreePorts;
@@ -31,7 +33,7 @@ import java.util.function.UnaryOperator;
 final class EphemeralNode {
     private static final int START_MS = 120_000;
     private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final long RETRY_INTERVAL_NS = TimeUnit.SECONDS.toNanos(5);
+    private static final RetryPolicy WHILE_UNREACHABLE = RetryPolicy.everyMs(5_000);
 
     private final PrintWriter err;
     private final Path directory;
@@ -119,12 +121,11 @@ final class EphemeralNode {
      * deleted.
      */
     private Vms.Vm[] vms() {
-        while (!ended) {
+        for (Retry retry = WHILE_UNREACHABLE.start(); !ended; retry.pause()) {
             try {
                 return client.ask(Vms.LIST, null);
             } catch (CliException e) {
                 restartIfDead();
-                LockSupport.parkNanos(RETRY_INTERVAL_NS);
             }
         }
         return new Vms.Vm[0];

@@ -11,11 +11,13 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.ImageLoad;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -32,7 +34,8 @@ import java.util.concurrent.TimeUnit;
  */
 public final class ImageLoader implements AutoCloseable {
     private static final long POLL_MS = 500;
-    private static final long MAX_PAUSE_S = 30;
+    private static final RetryPolicy LOADING =
+            RetryPolicy.STEADY.increasing(Duration.ofSeconds(1), Duration.ofSeconds(30));
     private static final long REPORT_INTERVAL_NS = TimeUnit.MINUTES.toNanos(10);
 
     private final Member member;
@@ -104,7 +107,7 @@ public final class ImageLoader implements AutoCloseable {
         void run() {
             try {
                 // Also repeats after a success, in case a pull has written the same entry again.
-                for (int attempt = 0; !stopped.await(Math.min(attempt, MAX_PAUSE_S), TimeUnit.SECONDS); attempt++) {
+                for (long runs = 0; !stopped.await(LOADING.delay(runs).toMillis(), TimeUnit.MILLISECONDS); runs++) {
                     attempt();
                 }
             } catch (InterruptedException e) {

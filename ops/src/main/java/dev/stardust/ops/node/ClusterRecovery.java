@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
@@ -20,6 +21,7 @@ import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -328,15 +330,14 @@ final class ClusterRecovery implements AutoCloseable {
     }
 
     private void awaitAll(Set<String> hosts) throws InterruptedException {
-        long endNs = System.nanoTime() + JOINED_WITHIN_NS;
-        while (!session.member().catalog().now().living().containsAll(hosts)) {
-            if (System.nanoTime() - endNs > 0) {
-                throw new ClusterException(
-                        ErrorCode.TIMEOUT,
-                        "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node"
-                                + " ls' and their logs");
-            }
-            Thread.sleep(POLL_MS / 10);
+        if (!RetryPolicy.POLL
+                .within(Duration.ofNanos(JOINED_WITHIN_NS))
+                .awaitInterruptibly(
+                        () -> session.member().catalog().now().living().containsAll(hosts))) {
+            throw new ClusterException(
+                    ErrorCode.TIMEOUT,
+                    "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node"
+                            + " ls' and their logs");
         }
     }
 

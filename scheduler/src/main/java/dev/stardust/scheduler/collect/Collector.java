@@ -12,6 +12,8 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.collect.HostCollection.Answer;
 import dev.stardust.scheduler.collect.HostCollection.Step;
 import dev.stardust.scheduler.collect.HostCollection.Verb;
@@ -42,15 +44,14 @@ public final class Collector implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Collector.class);
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
     private static final long CHECK_INTERVAL_MS = 1_000;
-    private static final long ASK_AGAIN_MS = 100;
-    private static final long FENCED_SETTLE_LIMIT_NS = TimeUnit.SECONDS.toNanos(30);
-    private static final long ENCRYPTION_RETRY_NS = TimeUnit.SECONDS.toNanos(15);
+    private static final RetryPolicy FENCED_SETTLING = RetryPolicy.POLL.withinSeconds(30);
+    private static final RetryPolicy ENCRYPTION = RetryPolicy.everyMs(15_000).doublingTo(Duration.ofMinutes(16));
 
     /**
      * How long a collection waits for running work such as imports. The limit makes work that hangs show up as an
      * error.
      */
-    private static final long SETTLE_LIMIT_NS = TimeUnit.HOURS.toNanos(2);
+    private static final RetryPolicy SETTLING = RetryPolicy.POLL.within(Duration.ofHours(2));
 
     private final Registry registry;
     private final Catalog catalog;
@@ -112,7 +113,8 @@ public final class Collector implements AutoCloseable {
                 collect(0);
             } finally {
                 encryptionWaits = false; // A host that still finds plain objects asks again.
-                nextEncryptionNs = System.nanoTime() + (ENCRYPTION_RETRY_NS << Math.min(6, encryptionAttempts++));
+                nextEncryptionNs = System.nanoTime()
+                        + ENCRYPTION.delay(++encryptionAttempts).toNanos();
             }
         }
         Picture picture = catalog.now();
@@ -214,7 +216,7 @@ public final class Collector implements AutoCloseable {
             try (BucketRound bucketRound = new BucketRound(id, buckets)) {
                 bucketRound.begin(() -> {
                     all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
-                    if (!settles(all, FENCED_SETTLE_LIMIT_NS)) {
+                    if (!settles(all, FENCED_SETTLING)) {
                         throw new BusyException();
                     }
                 });
@@ -235,21 +237,21 @@ public final class Collector implements AutoCloseable {
             }
         }
 
-        private boolean settles(Set<String> all, long withinNs) {
-            long endNs = System.nanoTime() + withinNs;
+        private boolean settles(Set<String> all, RetryPolicy policy) {
+            Retry retry = policy.start();
             while (!all.stream()
                     .allMatch(host -> step(host, Verb.SETTLE, 0, List.of()).done())) {
-                if (System.nanoTime() - endNs > 0) {
+                if (!retry.failed()) {
                     return false;
                 }
-                sleep(ASK_AGAIN_MS);
+                sleep(policy.delayMs());
             }
             return true;
         }
 
         private void settle(Set<String> all) {
             for (String host : all) {
-                if (!settles(Set.of(host), SETTLE_LIMIT_NS)) {
+                if (!settles(Set.of(host), SETTLING)) {
                     throw new ClusterException(
                             ErrorCode.TIMEOUT,
                             "host " + picture.hostName(host)
@@ -282,7 +284,7 @@ public final class Collector implements AutoCloseable {
         private Answer awaited(String host, Verb verb) {
             Answer answer = step(host, verb, 0, List.of());
             while (!answer.done()) {
-                sleep(ASK_AGAIN_MS);
+                sleep(RetryPolicy.POLL.delayMs());
                 answer = step(host, verb, 0, List.of());
             }
             return answer;

@@ -3,11 +3,11 @@ package dev.stardust.scheduler.host;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.placement.GuardPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
@@ -42,9 +42,9 @@ import org.slf4j.LoggerFactory;
 public final class Caretaker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Caretaker.class);
     private static final long CHECK_INTERVAL_MS = 300;
-    private static final int TRIES = 10;
+    private static final RetryPolicy DELETION = RetryPolicy.everyMs(300).attempts(10);
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.everyMs(5_000);
 
     private static final StopCause MOVED_AWAY =
             new StopCause(StopCause.Kind.UNWANTED, "it has failed over to another host");
@@ -138,7 +138,7 @@ public final class Caretaker implements AutoCloseable {
         CompletionStage<?> clear = CompletableFuture.completedStage(null);
         for (VolumeMount volume : spec.extras().volumes()) {
             if (volume.content() != null && volume.replicated() == null && !volume.readOnly()) {
-                clear = clear.thenCompose(done -> delete(vm, volume, TRIES));
+                clear = clear.thenCompose(done -> delete(vm, volume));
             }
         }
         return clear.thenCompose(done -> hosts.tell(
@@ -151,16 +151,12 @@ public final class Caretaker implements AutoCloseable {
     }
 
     /** Deletes a volume, with retries because a VM holds its volumes briefly after its removal. */
-    private CompletionStage<?> delete(String vm, VolumeMount volume, int tries) {
-        return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told))
-                .thenCompose(reply -> {
-                    if (!reply.ok() && tries > 1) {
-                        return Hosts.later(Duration.ofMillis(CHECK_INTERVAL_MS), () -> delete(vm, volume, tries - 1)
-                                .thenApply(done -> reply));
-                    }
-                    reply.orThrow();
-                    return CompletableFuture.completedStage(reply);
-                });
+    private CompletionStage<?> delete(String vm, VolumeMount volume) {
+        return DELETION.repeatUntil(
+                        VmReply::ok,
+                        () -> hosts.tell(
+                                host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told)))
+                .thenAccept(VmReply::orThrow);
     }
 
     /**
@@ -214,7 +210,7 @@ public final class Caretaker implements AutoCloseable {
                 if (picture.find(Kind.VOLUMES, volume.name())
                         .filter(entry -> entry.host().equals(host))
                         .isEmpty()) {
-                    gone = gone.thenCompose(done -> delete(vm, volume, TRIES));
+                    gone = gone.thenCompose(done -> delete(vm, volume));
                 }
             }
             return gone.thenRun(
@@ -252,7 +248,7 @@ public final class Caretaker implements AutoCloseable {
                             busy.remove(vm);
                         } else {
                             LOG.info("cannot reconcile VM {}, will retry: {}", vm, Causes.text(failure));
-                            lane.after(RETRY_DELAY.toMillis(), () -> busy.remove(vm));
+                            lane.after(AFTER_FAILURE.delayMs(), () -> busy.remove(vm));
                         }
                     });
         }

@@ -7,6 +7,7 @@ import dev.stardust.chunk.volume.DeltaEncryption;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.disk.OutboxFile;
@@ -35,7 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class HostEncryption implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostEncryption.class);
     private static final long PAUSE_MS = 200;
-    private static final long RETRY_MS = 2_000;
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.everyMs(2_000);
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final Pattern LAYER = Pattern.compile("(.*\\.)?delta(\\.[0-9]+|\\.next|\\.ready)?");
 
@@ -121,7 +122,7 @@ public final class HostEncryption implements AutoCloseable {
             LOG.warn("cannot encrypt all data yet, will retry: {}", failures.get(0));
         }
         problem = failures.isEmpty() ? null : failures.get(0);
-        lane.after(failures.isEmpty() ? PAUSE_MS : RETRY_MS, this::pass);
+        lane.after(failures.isEmpty() ? PAUSE_MS : AFTER_FAILURE.delayMs(), this::pass);
     }
 
     private static Optional<String> attempt(BlockingTasks.Step step) {

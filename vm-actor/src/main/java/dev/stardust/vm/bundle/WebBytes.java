@@ -2,43 +2,35 @@ package dev.stardust.vm.bundle;
 
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.HttpAccess;
-import dev.stardust.chunk.oci.Leading;
+import dev.stardust.chunk.http.RangeException;
+import dev.stardust.chunk.http.RangeReader;
+import dev.stardust.chunk.http.WebClient;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.io.EOFException;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * Reads a bundle from a web server with HTTP range requests (RFC 9110, section 14). The ranges grow during sequential
  * reads.
  */
 final class WebBytes implements BundleBytes {
-    private static final Pattern RANGE = Pattern.compile("(?i)bytes ([0-9]{1,18})-([0-9]{1,18})/([0-9]{1,18})");
     private static final int MOST_AHEAD = 4 << 20;
     private static final int MOST_WINDOWS = 8;
     private static final int MOST_PORT = 65_535;
-    private static final int CONNECT_MS = 10_000;
-    private static final int READ_MS = 15_000;
     private static final long LONGEST_READ_NS = TimeUnit.MINUTES.toNanos(3);
-    private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
-    private static final int MOST_REDIRECTS = 5;
-    private static final int TRIES = 3;
-    private static final long REST_NS = TimeUnit.MILLISECONDS.toNanos(300);
+    private static final RetryPolicy REQUESTS =
+            RetryPolicy.everyMs(300).doublingTo(Duration.ofSeconds(1)).attempts(3);
 
-    private final URI address;
-    private final HttpAccess access;
-    private volatile long size = -1;
+    private final WebClient web;
+    private final RangeReader reader;
 
     /** Recently fetched ranges, newest first, so that several sequential readers can interleave. Guarded by itself. */
     private final Deque<Window> windows = new ArrayDeque<>();
@@ -50,8 +42,9 @@ final class WebBytes implements BundleBytes {
     }
 
     WebBytes(String typed, HttpAccess access) throws IOException {
-        this.access = access;
-        address = parse(typed);
+        URI address = parse(typed);
+        web = new WebClient(access, address, null);
+        reader = new RangeReader(range -> web.send("GET", address, range));
         window(0, BundleFormat.HEADER_BYTES, System.nanoTime());
     }
 
@@ -71,7 +64,7 @@ final class WebBytes implements BundleBytes {
 
     @Override
     public long size() {
-        return size;
+        return reader.size();
     }
 
     @Override
@@ -114,89 +107,49 @@ final class WebBytes implements BundleBytes {
 
     /** Fetches between one and {@code most} bytes, with retries. */
     private byte[] fetch(long at, int most, long beganNs) throws IOException {
-        for (int tried = 1; ; tried++) {
-            try {
-                return follow(at, most, beganNs);
-            } catch (BundleException e) {
-                throw e;
-            } catch (ConnectionSetupException e) {
-                if (!e.isRetryable() || tried == TRIES) {
-                    throw new BundleException("cannot read " + this + ": " + e.getMessage(), e);
-                }
-            } catch (ClusterException | IllegalArgumentException e) {
-                throw new BundleException(e.getMessage(), e);
-            } catch (IOException e) {
-                if (tried == TRIES) {
-                    throw new BundleException(
-                            "cannot read " + this + " ("
-                                    + String.valueOf(e.getMessage()).replaceAll("\\p{Cntrl}", "?")
-                                    + "): check the address, or try again later",
-                            e);
-                }
+        try {
+            return REQUESTS.call(WebBytes::isTemporary, () -> request(at, most, beganNs));
+        } catch (BundleException e) {
+            throw e;
+        } catch (RangeException e) {
+            throw e.reason() == RangeException.Reason.CHANGED
+                    ? new BundleException(this + " changed on the server while it was being read: try again", e)
+                    : unsuitable("returned the wrong byte range");
+        } catch (ConnectionSetupException e) {
+            throw new BundleException("cannot read " + this + ": " + e.getMessage(), e);
+        } catch (ClusterException | IllegalArgumentException e) {
+            throw new BundleException(e.getMessage(), e);
+        } catch (IOException e) {
+            throw new BundleException(
+                    "cannot read " + this + " ("
+                            + String.valueOf(e.getMessage()).replaceAll("\\p{Cntrl}", "?")
+                            + "): check the address, or try again later",
+                    e);
+        }
+    }
+
+    private static boolean isTemporary(Exception e) {
+        return e instanceof ConnectionSetupException setup
+                ? setup.isRetryable()
+                : e instanceof IOException && !(e instanceof BundleException || e instanceof RangeException);
+    }
+
+    private byte[] request(long at, int most, long beganNs) throws IOException {
+        try (RangeReader.Response response = reader.get(at, most)) {
+            requirePart(response.status());
+            if (reader.size() < 0) {
+                throw unsuitable("returned the wrong byte range");
             }
-            LockSupport.parkNanos(tried * REST_NS);
-        }
-    }
-
-    private byte[] follow(long at, int most, long beganNs) throws IOException {
-        URI next = address;
-        for (int led = 0; led <= MOST_REDIRECTS; led++) {
-            HttpURLConnection http = open(next, at, most);
-            try {
-                if (!REDIRECTS.contains(access.proxies().status(next, http))
-                        || http.getHeaderField("Location") == null) {
-                    return part(http, at, most, beganNs);
-                }
-                String to = http.getHeaderField("Location");
-                http.disconnect();
-                next = Leading.follow("the server of " + this, address, next, to, access.proxies());
-            } catch (IOException e) {
-                http.disconnect();
-                throw e;
-            }
-        }
-        throw new BundleException("the server of " + this + " redirects too many times: check the URL");
-    }
-
-    private HttpURLConnection open(URI where, long at, int most) throws IOException {
-        return access.connect(where, address.getAuthority(), http -> {
-            http.setConnectTimeout(CONNECT_MS);
-            http.setReadTimeout(READ_MS);
-            http.setRequestProperty("Range", "bytes=" + at + "-" + (at + most - 1));
-            http.setRequestProperty("Accept", "*/*");
-            http.setRequestProperty("Accept-Encoding", "identity");
-        });
-    }
-
-    private byte[] part(HttpURLConnection http, long at, int most, long beganNs) throws IOException {
-        requirePart(http.getResponseCode());
-        Matcher range = RANGE.matcher(String.valueOf(http.getHeaderField("Content-Range")));
-        long length =
-                range.matches() && Long.parseLong(range.group(1)) == at ? Long.parseLong(range.group(2)) - at + 1 : 0;
-        if (length < 1 || length > most) {
-            throw new BundleException("the server of " + this
-                    + " returned the wrong byte range: download the file and use the local copy");
-        }
-        long total = Long.parseLong(range.group(3));
-        if (size >= 0 && total != size) {
-            throw new BundleException(this + " changed on the server while it was being read: try again");
-        }
-        size = total;
-        try (InputStream in = http.getInputStream()) {
-            byte[] bytes = new byte[(int) length];
-            for (int done = 0; done < length; ) {
-                int n = in.read(bytes, done, bytes.length - done);
-                if (n < 0) {
-                    throw new EOFException("the response was truncated");
-                }
+            return response.bytes(most, received -> {
                 if (System.nanoTime() - beganNs > LONGEST_READ_NS) {
-                    throw new BundleException(
-                            "the server of " + this + " is too slow: download the file and use the local copy");
+                    throw unsuitable("is too slow");
                 }
-                done += n;
-            }
-            return bytes;
+            });
         }
+    }
+
+    private BundleException unsuitable(String why) {
+        return new BundleException("the server of " + this + " " + why + ": download the file and use the local copy");
     }
 
     private void requirePart(int status) throws IOException {
@@ -204,18 +157,16 @@ final class WebBytes implements BundleBytes {
             throw new IOException("the server returned HTTP " + status);
         }
         if (status == HttpURLConnection.HTTP_OK) {
-            throw new BundleException("the server of " + this
-                    + " does not support range requests: download the file and use the local copy");
+            throw unsuitable("does not support range requests");
         }
         if (status != HttpURLConnection.HTTP_PARTIAL) {
             throw new BundleException("the server of " + this + " returned HTTP " + status + ": check the URL");
         }
     }
 
-    /** Omits the query, which may contain a token. */
     @Override
     public String toString() {
-        return address.getScheme() + "://" + address.getRawAuthority() + address.getRawPath();
+        return web.toString();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.stardust.vm.qemu;
 
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.vm.network.PortForward;
 import java.util.ArrayList;
@@ -15,8 +16,7 @@ import org.slf4j.LoggerFactory;
 final class PortForwards {
     private static final Logger LOG = LoggerFactory.getLogger(PortForwards.class);
     private static final long TIMEOUT_MS = 10_000;
-    private static final int TRIES = 300;
-    private static final long TRY_MS = 100;
+    private static final RetryPolicy WHILE_IN_USE = RetryPolicy.POLL.attempts(300);
 
     private final QemuSpec spec;
     private final Monitor monitor;
@@ -55,12 +55,10 @@ final class PortForwards {
     private void keepTrying(List<String> rules) {
         List<String> left = new ArrayList<>(rules);
         try {
-            for (int i = 0; i < TRIES && !left.isEmpty(); i++) {
+            WHILE_IN_USE.awaitInterruptibly(() -> {
                 left.removeIf(rule -> add(rule).isEmpty());
-                if (!left.isEmpty()) {
-                    Thread.sleep(TRY_MS);
-                }
-            }
+                return left.isEmpty();
+            });
             if (!left.isEmpty()) {
                 LOG.warn(
                         "VM {}: cannot publish these ports, because they are in use on this host: {}",

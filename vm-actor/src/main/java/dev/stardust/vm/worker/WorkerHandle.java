@@ -3,6 +3,7 @@ package dev.stardust.vm.worker;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,8 +14,7 @@ import java.util.concurrent.CompletableFuture;
  * except {@link #request} run on the {@link Workers} thread.
  */
 final class WorkerHandle {
-    private static final long FIRST_RETRY_MS = 20;
-    private static final long LAST_RETRY_MS = 1_000;
+    private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(20).growing(1.25, Duration.ofSeconds(1));
 
     /** Callbacks to the handle's owner, on the {@link Workers} thread. */
     interface Observer {
@@ -39,7 +39,7 @@ final class WorkerHandle {
     private volatile WorkerException refusal;
     private volatile boolean closed;
     private volatile int protocolVersion = Protocol.VERSION;
-    private long retryMs = FIRST_RETRY_MS;
+    private long failedConnects;
     private CompletableFuture<?> keySent;
 
     WorkerHandle(Path folder, WorkerSettings settings, Lane loop, Observer observer, RunningWorker process) {
@@ -156,7 +156,7 @@ final class WorkerHandle {
                             Protocol.DATA_KEY, new Protocol.Key(key.encoded()), settings.requestTimeout()));
             client = candidate;
             refusal = null;
-            retryMs = FIRST_RETRY_MS;
+            failedConnects = 0;
             observer.connected(this, hello);
         } catch (WorkerException e) {
             candidate.close();
@@ -171,22 +171,21 @@ final class WorkerHandle {
             if (forGood) {
                 refusal = e;
                 observer.refused(this, e);
-                // Without a connection, the worker's death can be detected only by polling.
-                retryMs = LAST_RETRY_MS;
+                // Without a connection, the worker's death can be detected only by polling, at the longest pause.
+                failedConnects = Integer.MAX_VALUE;
             }
             retryLater();
         }
     }
 
     private void retryLater() {
-        loop.after(retryMs, this::connect);
-        retryMs = Math.min(LAST_RETRY_MS, retryMs + retryMs / 4);
+        loop.after(RECONNECT.delay(++failedConnects).toMillis(), this::connect);
     }
 
     private void disconnected(WorkerClient which) {
         if (client == which) {
             client = null;
-            retryMs = FIRST_RETRY_MS;
+            failedConnects = 0;
             connect();
         }
     }

@@ -2,6 +2,8 @@ package dev.stardust.vm.persistence.worker;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.machine.EndCause;
@@ -20,12 +22,12 @@ import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,17 +35,16 @@ import org.slf4j.LoggerFactory;
 final class MemoryService {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryService.class);
 
-    /** After a request, the polling interval doubles from this value up to {@link #IDLE_POLL_NS}. */
-    private static final long BUSY_POLL_NS = TimeUnit.MICROSECONDS.toNanos(500);
-
-    private static final long IDLE_POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
+    /** After a request, the pauses start again from the shortest. */
+    private static final RetryPolicy POLLING =
+            RetryPolicy.every(Duration.ofNanos(500_000)).doublingTo(Duration.ofMillis(20));
 
     /** Limits the load that a guest's saves put on the disk and the cluster state. */
     private static final long REQUESTED_SAVE_GAP_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private static final int MADV_POPULATE_READ = 22;
 
-    private static final long EXIT_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
+    private static final RetryPolicy EXIT_WAIT = RetryPolicy.FAST.withinSeconds(10);
     private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
 
     private final HostedMachine vm;
@@ -146,14 +147,14 @@ final class MemoryService {
     }
 
     private void serve() {
-        long pollNs = IDLE_POLL_NS;
-        while (true) {
-            LockSupport.parkNanos(pollNs);
+        for (Retry idle = POLLING.start(); idle.pause(); ) {
             synchronized (saver) {
                 if (finished || closed) {
                     return;
                 }
-                pollNs = saver.file() != null && step() ? BUSY_POLL_NS : Math.min(2 * pollNs, IDLE_POLL_NS);
+                if (saver.file() != null && step()) {
+                    idle.reset();
+                }
             }
         }
     }
@@ -267,10 +268,7 @@ final class MemoryService {
     /** A QEMU that is exiting refuses the pause shortly before its machine leaves the running phase. */
     private MachineStatus halt() {
         machine.pause().toCompletableFuture().exceptionally(stopping -> null).join();
-        long endNs = System.nanoTime() + EXIT_TIMEOUT_NS;
-        while (machine.statusNow().phase() == Phase.RUNNING && System.nanoTime() - endNs < 0) {
-            LockSupport.parkNanos(IDLE_POLL_NS);
-        }
+        EXIT_WAIT.await(() -> machine.statusNow().phase() != Phase.RUNNING);
         return machine.statusNow();
     }
 
