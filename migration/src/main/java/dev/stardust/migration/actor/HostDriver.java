@@ -5,6 +5,7 @@ import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.MigrationReport;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.worker.Workers;
@@ -85,6 +86,11 @@ public final class HostDriver implements WorkerDriver {
     @Override
     public CompletionStage<RoundSoFar> soFar(Attempt attempt) {
         return caught(() -> source.soFar(attempt));
+    }
+
+    @Override
+    public void report(String vm, String progress, Runnable cancel) {
+        copies.host.tell(new MigrationReport(vm, progress, cancel));
     }
 
     @Override

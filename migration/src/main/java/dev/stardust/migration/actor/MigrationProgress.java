@@ -82,6 +82,13 @@ public record MigrationProgress(
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
     }
 
+    /** Returns a text such as "migrating to node-2, 40%". The percentage is that of the current round. */
+    String describe(String target) {
+        int round = rounds.size() + 1;
+        return "migrating to " + target + (round > 1 && !last ? ", round " + round : "")
+                + (going == null ? "" : ", " + going.percent() + "%");
+    }
+
     /** Whether the migration has finished. */
     public boolean ended() {
         return !outcome.isEmpty();

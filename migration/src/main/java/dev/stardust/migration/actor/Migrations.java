@@ -61,6 +61,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private static final Duration RECOVERY_SCAN_INTERVAL = Duration.ofSeconds(3);
     private static final Duration PIECE_WITHIN = Duration.ofSeconds(5);
     private static final Duration PROGRESS_POLL_INTERVAL = Duration.ofSeconds(1);
+    private static final String CANCELLED = "the migration was cancelled";
     private static final String PROGRESS_TIMER = "glance";
 
     /** A message to this actor. */
@@ -115,7 +116,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** A timer tick to poll a worker for the progress of the current round. */
     private record PollProgress(Attempt attempt) implements Command {}
 
-    private record RoundProgress(String attempt, RoundSoFar round) implements Command {}
+    private record RoundProgress(Attempt attempt, RoundSoFar round) implements Command {}
 
     private record Found(String vm, MachineReport report) implements Command {}
 
@@ -127,6 +128,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         private final boolean source;
         private final Set<Object> timers = new HashSet<>();
         private int mibPerSecond;
+        /** The name of the target host; null unless this process has started the migration. */
+        private String target;
 
         Run(MigrationCore core, String vm, String attempt, boolean source) {
             this.core = core;
@@ -242,6 +245,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
         Run run = runs.get(attempt.vm());
         run.mibPerSecond = terms.mibPerSecond();
+        run.target = Picture.of(registry.now()).hostName(attempt.target());
         timers.startTimerWithFixedDelay(run.timer(PROGRESS_TIMER), new PollProgress(attempt), PROGRESS_POLL_INTERVAL);
         return this;
     }
@@ -253,7 +257,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             return this;
         }
         m.replyTo().tell(new Answer(null, ""));
-        return feed(run, new Event.Cancel("the migration was cancelled"));
+        return feed(run, new Event.Cancel(CANCELLED));
     }
 
     private static Answer alreadyMigrating(String vm) {
@@ -267,14 +271,24 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onPollProgress(PollProgress m) {
-        worker.soFar(m.attempt())
-                .thenAccept(round -> me.tell(new RoundProgress(m.attempt().id(), round)));
+        worker.soFar(m.attempt()).thenAccept(round -> me.tell(new RoundProgress(m.attempt(), round)));
         return this;
     }
 
     private Behavior<Command> onRoundProgress(RoundProgress m) {
-        progress.roundProgress(m.attempt(), m.round());
+        progress.roundProgress(m.attempt().id(), m.round());
+        Optional.ofNullable(runs.get(m.attempt().vm())).ifPresent(this::reportToVm);
         return this;
+    }
+
+    /** Tells the VM's actor how far the migration is, and how to cancel it. */
+    private void reportToVm(Run run) {
+        if (run.target != null) {
+            worker.report(
+                    run.vm,
+                    progress.read(run.attempt).describe(run.target),
+                    () -> later(run, new Event.Cancel(CANCELLED)));
+        }
     }
 
     private Behavior<Command> onGetIndex(GetIndex m) {
@@ -403,6 +417,9 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             progress.round(run.attempt, last.stats(), true);
         }
         if (runs.get(run.vm) == run) {
+            if (event instanceof Event.WorkerDone done && done.command() instanceof WorkerCommand.StartSend) {
+                reportToVm(run);
+            }
             for (Effect effect : run.core.on(event)) {
                 apply(run, effect);
             }
@@ -497,6 +514,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         getContext().getLog().info("VM {}: migration {}{}", run.vm, report.phase(), detail);
         if (run.source) {
             progress.phase(run.attempt, report);
+            reportToVm(run);
             if (report.phase() == MigrationPhase.DISCARDING) {
                 progress.resumed(run.attempt);
             }

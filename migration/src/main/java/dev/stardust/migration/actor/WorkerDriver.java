@@ -41,6 +41,9 @@ public interface WorkerDriver {
         return CompletableFuture.completedStage(RoundSoFar.NONE);
     }
 
+    /** Shows an outgoing migration's progress in its VM's status, and lets a kill cancel it. Internal: not part of the supported API. */
+    default void report(String vm, String progress, Runnable cancel) {}
+
     /** Like {@link #run}, but skips the pages that the target already has. */
     default CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {
         return run(command);

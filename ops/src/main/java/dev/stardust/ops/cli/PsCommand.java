@@ -3,8 +3,11 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Vm;
 import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
@@ -84,16 +87,22 @@ final class PsCommand extends ResultCommand<Vm[]> {
     }
 
     static TextTable table(List<Vm> vms) {
-        TextTable table = new TextTable("NAME", "STATE", "HOST", "EPOCH", "MEMORY", "UPTIME", "REASON");
+        // The column appears only while it adds something to the state.
+        boolean busy = vms.stream()
+                .anyMatch(vm -> vm.operation() != null && !vm.operation().equals(vm.state()));
+        TextTable table =
+                new TextTable(Stream.of("NAME", "STATE", "HOST", "EPOCH", "MEMORY", "UPTIME", "OPERATION", "REASON")
+                        .filter(column -> busy || !column.equals("OPERATION"))
+                        .toArray(String[]::new));
         for (Vm vm : vms) {
-            table.row(
-                    vm.name(),
-                    state(vm),
-                    vm.host(),
-                    vm.epoch(),
-                    vm.memoryMib() + " MiB",
-                    vm.state().equals("running") && vm.uptimeMs() != null ? Units.duration(vm.uptimeMs()) : "",
-                    vm.reason());
+            String uptime = vm.state().equals("running") && vm.uptimeMs() != null ? Units.duration(vm.uptimeMs()) : "";
+            List<Object> row = new ArrayList<>(
+                    Arrays.asList(vm.name(), state(vm), vm.host(), vm.epoch(), vm.memoryMib() + " MiB", uptime));
+            if (busy) {
+                row.add(Objects.requireNonNullElse(vm.operation(), ""));
+            }
+            row.add(vm.reason());
+            table.row(row.toArray());
         }
         return table;
     }

@@ -89,6 +89,7 @@ public final class Vms {
      * @param labels its labels; missing if it has none
      * @param restart its restart policy; missing for never
      * @param restarts the number of consecutive restarts by that policy; missing without a policy
+     * @param operation the operation in progress, such as {@code migrating to node-2, 40%}; missing if there is none
      */
     public record Vm(
             String name,
@@ -111,7 +112,50 @@ public final class Vms {
             String deployment,
             Map<String, String> labels,
             String restart,
-            Integer restarts) {
+            Integer restarts,
+            String operation) {
+        /** Creates a VM without an operation in progress. */
+        public Vm(
+                String name,
+                Long uptimeMs,
+                String worker,
+                Long workerPid,
+                String hypervisor,
+                Boolean ready,
+                String health,
+                Integer exitCode,
+                String state,
+                String reason,
+                String host,
+                String hostId,
+                long epoch,
+                int memoryMib,
+                String deployment,
+                Map<String, String> labels,
+                String restart,
+                Integer restarts) {
+            this(
+                    name,
+                    uptimeMs,
+                    worker,
+                    workerPid,
+                    hypervisor,
+                    ready,
+                    health,
+                    exitCode,
+                    state,
+                    reason,
+                    host,
+                    hostId,
+                    epoch,
+                    memoryMib,
+                    deployment,
+                    labels,
+                    restart,
+                    restarts,
+                    null);
+        }
+
         /** Creates a VM without a restart policy. */
         public Vm(
                 String name,

@@ -42,6 +42,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     private static final int GRACE_PERIOD_S = 3;
 
     private static final StopCause REMOVAL = new StopCause(StopCause.Kind.REQUEST, "it is being removed");
+    /** Lets the removal cancel a migration. */
+    private static final StopCause FORCED = new StopCause(StopCause.Kind.UNWANTED, REMOVAL.text());
 
     @Override
     public WishPlan plan(Picture picture) {
@@ -88,7 +90,10 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                     return runs && writes ? flushVolumes(hosts, host) : CompletableFuture.<Void>completedFuture(null);
                 })
                 .thenCompose(done -> hosts.tell(
-                        host, vm, REMOVE_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.REMOVE, told)))
+                        host,
+                        vm,
+                        REMOVE_TIMEOUT,
+                        told -> new HostActor.Act(vm, HostActor.Verb.REMOVE, null, force ? FORCED : null, told)))
                 .thenAccept(reply -> {
                     if (reply.code() != ErrorCode.NOT_FOUND) {
                         reply.orThrow();

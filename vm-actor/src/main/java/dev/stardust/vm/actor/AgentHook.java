@@ -6,15 +6,11 @@ import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.start.BlockingTasks.Step;
 import java.io.IOException;
-import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /** The guest agent. Its connection and its health checks rest while the guest does not execute. */
 final class AgentHook implements VmHook {
-    /** After this time, a guest that hangs or still boots is treated like one without an agent. */
-    private static final int GUEST_TIMEOUT_S = 15;
-
     @Override
     public void suspend(Suspension suspension, Step next) throws IOException {
         VmRecord vm = suspension.vm();
@@ -22,14 +18,10 @@ final class AgentHook implements VmHook {
         boolean runs = vm.state() != VmState.PAUSED;
         if (suspension.sleeps() && runs && vm.spec().linux() != null) {
             // A guest that is saved before its main command has started could not serve the connection that wakes it.
-            attempt(agent(agents, vm, false).thenCompose(ready -> agent(agents, vm, true)));
+            suspension.attempt(agent(agents, vm, false).thenCompose(ready -> agent(agents, vm, true)));
         }
         try {
-            // A snapshot would resume the guest. It needs the agent, whose first response can start one for a cached
-            // boot.
-            ReconfigureHandler.awaitSnapshots(suspension.snapshots(), vm.name());
             agents.suspend(vm.name()).toCompletableFuture().join();
-            ReconfigureHandler.awaitSnapshots(suspension.snapshots(), vm.name());
             if (suspension.sleeps() && suspension.guests().hasClients(vm.name())) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "an exec, attach or cp is in progress. Try again when it has finished");
@@ -50,7 +42,7 @@ final class AgentHook implements VmHook {
         if (suspension.vm().state() != VmState.PAUSED) {
             // Writes the guest's page cache to its disks, so that a kill or a failover of the sleeping VM loses no
             // file.
-            attempt(agents.connected(vm).thenCompose(agent -> agent.freeze(GUEST_TIMEOUT_S)
+            suspension.attempt(agents.connected(vm).thenCompose(agent -> agent.freeze(Suspension.GUEST_TIMEOUT_S)
                     .thenCombine(agent.thaw(), (frozen, thawed) -> true)));
         }
         next.run();
@@ -58,12 +50,14 @@ final class AgentHook implements VmHook {
     }
 
     @Override
-    public void resume(VmRecord vm, GuestWork guests, Step next) throws IOException {
+    public void resume(Suspension suspension, Step next) throws IOException {
+        VmRecord vm = suspension.vm();
+        GuestWork guests = suspension.guests();
         guests.agents().resume(vm.name());
         next.run();
         if (vm.spec().linux() != null) {
             // The agent handles requests in order, and its first one sets the clock.
-            attempt(agent(guests.agents(), vm, false).thenCompose(GuestAgent::ping));
+            suspension.attempt(agent(guests.agents(), vm, false).thenCompose(GuestAgent::ping));
         }
     }
 
@@ -73,15 +67,6 @@ final class AgentHook implements VmHook {
     }
 
     private static CompletionStage<GuestAgent> agent(GuestAgents agents, VmRecord vm, boolean workload) {
-        return agents.agent(vm.name(), workload, TimeUnit.SECONDS.toMillis(GUEST_TIMEOUT_S));
-    }
-
-    /** Waits for a step that a guest can delay. Returns empty if it fails or takes too long. */
-    static <T> Optional<T> attempt(CompletionStage<T> step) {
-        return Optional.ofNullable(step.toCompletableFuture()
-                .copy()
-                .orTimeout(GUEST_TIMEOUT_S, TimeUnit.SECONDS)
-                .exceptionally(failure -> null)
-                .join());
+        return agents.agent(vm.name(), workload, TimeUnit.SECONDS.toMillis(Suspension.GUEST_TIMEOUT_S));
     }
 }

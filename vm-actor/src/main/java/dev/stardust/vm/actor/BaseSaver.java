@@ -80,13 +80,18 @@ public interface BaseSaver {
      */
     CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how);
 
-    /** Returns whether a snapshot of the VM is running or waiting. */
+    /** Returns whether a snapshot of the VM is in progress. The next one must not start meanwhile. */
     boolean isBusy(String vm);
 
-    /** Completes when no snapshot holds the VM paused. */
+    /** Completes when the snapshot in progress, if any, no longer needs to pause the VM or to keep it stopped. */
     CompletionStage<Void> goesOn(String vm);
 
-    /** Snapshots the disks of a stopped VM. The VM may be started in the meantime. */
+    /** Completes when the snapshot in progress, if any, has released the VM's disks. Internal: not part of the supported API. */
+    default CompletionStage<Void> finished(String vm) {
+        return goesOn(vm);
+    }
+
+    /** Snapshots the disks of a stopped VM. The VM may be started after {@link #goesOn}. */
     CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how);
 
     /**

@@ -48,11 +48,6 @@ public final class ChunkBaseSaver implements BaseSaver {
         }
 
         @Override
-        public boolean isMigrating(RemoteMachine machine) {
-            return MigrationTag.isOutgoing(machine.tag());
-        }
-
-        @Override
         public CompletionStage<Void> memoryComplete(ResolvedSpec vm) {
             return host.memories().awaitComplete(vm, host.folder(vm.name()));
         }
@@ -98,7 +93,12 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     @Override
     public CompletionStage<Void> goesOn(String vm) {
-        return snapshotter.resumed(vm);
+        return snapshotter.captured(vm);
+    }
+
+    @Override
+    public CompletionStage<Void> finished(String vm) {
+        return snapshotter.finished(vm);
     }
 
     @Override

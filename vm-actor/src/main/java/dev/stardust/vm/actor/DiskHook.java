@@ -2,19 +2,14 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.snapshot.Snapshotter;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
-import java.util.List;
 
 /** The disks that belong to a VM, and the loading of their chunks. */
 record DiskHook(HostServices host) implements VmHook {
     @Override
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
-        host.disks.holding(
-                vm.name(),
-                List.of(),
-                () -> HostDisks.discardDetached(host.records::spec, vm.spec(), host.directory(vm.name())));
+        HostDisks.discardDetached(host.records::spec, vm.spec(), host.directory(vm.name()));
         host.disks.prefetch(vm.spec());
         return vm;
     }
@@ -27,11 +22,6 @@ record DiskHook(HostServices host) implements VmHook {
             host.disks.resume(vm.spec(), host.directory(vm.name()));
         }
         return vm;
-    }
-
-    @Override
-    public void delete(String vm, Step next) throws IOException {
-        host.disks.holding(vm, List.of(), next);
     }
 
     @Override

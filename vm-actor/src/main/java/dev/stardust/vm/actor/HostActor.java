@@ -1,9 +1,10 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.hypervisor.machine.Machine;
+import dev.stardust.vm.actor.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.DeviceFault;
@@ -11,8 +12,8 @@ import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -27,8 +28,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * The actor that manages all VMs of one host, with a child {@link VmActor} for each. Other nodes reach it at {@code
- * /user/host}.
+ * The actor that manages all VMs of one host. It passes each request to the queue of the VM's {@link VmActor}. Other
+ * nodes reach it at {@code /user/host}.
  */
 public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** The actor's name on every node. */
@@ -173,7 +174,19 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** A worker has reported that a guest violated a device's protocol. */
     public record DeviceFaulted(DeviceFault fault) implements Command {}
 
-    record VmChanged(VmView view, VmRecord record) implements Command {}
+    /** @param suspendsOrResumes whether a pause, a sleep or a wake is running or waiting */
+    record VmChanged(VmView view, VmRecord record, boolean suspendsOrResumes) implements Command {}
+
+    /** A request of this node's background work for a VM's queue. {@code missing} is called if the host lacks the VM. */
+    record Submit(String vm, Consumer<VmReply> missing, Consumer<VmContext> request) implements Command {
+        /** Refuses the request before the host's actor exists. */
+        void refuse() {
+            missing.accept(VmReply.failed(vm, ErrorCode.REFUSED, "its host is still starting"));
+        }
+    }
+
+    /** The VM's queue has admitted a request that the host answers. */
+    private record Admitted(Runnable handler) implements Command {}
 
     /** A VM's restart policy requests a start. */
     record AutoRestart(String vm) implements Command {}
@@ -184,23 +197,21 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private record Ready(Throwable failure) implements Command {}
 
-    record HostedVm(ActorRef<VmCommand> actor, VmView view, VmRecord record) {}
+    record HostedVm(ActorRef<VmCommand> actor, VmView view, VmRecord record, boolean suspendsOrResumes) {}
 
     private final String hostId;
     private final VmHost host;
     private final GuestWork guests;
-    private final BaseSaver snapshots;
+    private final VmContext.Services services;
     private final Function<String, Optional<RemoteMachine>> machines;
     private final NavigableMap<String, HostedVm> vms = new TreeMap<>();
     private final GuestRequestHandler guestRequests;
     private final VolumeLocks volumes;
-    private final SnapshotRequestHandler snapshotRequests;
     private final GuestTracker guestTracker;
     private final GcRequestHandler gcRequests;
     private final MemoryRequestHandler memoryRequests;
-    private final ReconfigureHandler changes;
-    private final SleepHandler sleep;
-    private final TransitionGate gate;
+    private final Optional<IdleSleep> idle;
+    private final ReleaseGate gate;
     private boolean ready;
 
     private HostActor(
@@ -216,24 +227,21 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.hostId = hostId;
         this.host = host;
         this.guests = guests;
-        this.snapshots = bases;
         this.machines = machines;
-        volumes = new VolumeLocks(host, bases, vms);
-        changes = new ReconfigureHandler(host, guests.agents(), bases, volumes, context.getSelf());
+        volumes = new VolumeLocks(host, bases);
+        services = new VmContext.Services(host, guests, bases, volumes);
         memoryRequests = new MemoryRequestHandler(host, guests.agents());
-        snapshotRequests = new SnapshotRequestHandler(bases, volumes, guests.agents());
         gcRequests = new GcRequestHandler(context, host, guests.agents(), vms, this::running);
         guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
         guestTracker =
                 new GuestTracker(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
-        sleep = host instanceof LocalVmHost local
-                ? new SleepHandler(context, local, guests, bases, changes, vms, guestTracker)
-                : null;
-        gate = new TransitionGate(vms, this::deliverLater, System::nanoTime);
-    }
-
-    private void deliverLater(Command request) {
-        getContext().scheduleOnce(TransitionGate.RECHECK, getContext().getSelf(), request);
+        Optional<LocalVmHost> local = host instanceof LocalVmHost real ? Optional.of(real) : Optional.empty();
+        idle = local.map(real -> new IdleSleep(context, real, guests, vms, guestTracker));
+        local.ifPresent(real -> real.services().submitTo(context.getSelf()::tell));
+        gate = new ReleaseGate(
+                vms,
+                request -> context.scheduleOnce(ReleaseGate.RECHECK, context.getSelf(), request),
+                System::nanoTime);
     }
 
     /**
@@ -257,12 +265,26 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Command.class, gate::intercepts, m -> this)
-                .onMessage(Command.class, m -> sleep != null && sleep.intercepts(m), m -> this)
-                .onMessage(Command.class, changes::intercepts, m -> this)
-                .onMessage(Reconfigure.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
-                .onMessage(AttachBalloon.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
-                .onMessage(ReconfigureHandler.Finished.class, m -> handled(() -> changes.handle(m)))
-                .onMessage(VmCommand.Reconfigured.class, m -> forward(m.spec().name(), m, m.reply()))
+                .onMessage(Submit.class, m -> submit(m.vm(), m.missing(), m.request()))
+                .onMessage(Admitted.class, m -> handled(m.handler()))
+                .onMessage(Reconfigure.class, this::onReconfigure)
+                .onMessage(
+                        AttachBalloon.class,
+                        m -> submit(m.vm(), m.reply(), vm -> new ChangeOperations(vm).attachBalloon(m.reply())))
+                .onMessage(
+                        SleepRequest.Pause.class,
+                        m -> submit(m.vm(), m.reply(), vm -> new SleepOperations(vm).pause(m.why(), m.reply())))
+                .onMessage(
+                        SleepRequest.Sleep.class,
+                        m -> submit(m.vm(), m.reply(), vm -> new SleepOperations(vm).sleep(m.why(), false, m.reply())))
+                .onMessage(
+                        SleepRequest.IdleTimes.class,
+                        m -> handled(() -> m.idleMs()
+                                .accept(idle.map(sleep -> sleep.watch().all()).orElse(Map.of()))))
+                .onMessage(IdleSleep.Event.class, m -> handled(() -> idle.ifPresent(sleep -> sleep.handle(m))))
+                .onMessage(
+                        MigrationReport.class,
+                        m -> submit(m.vm(), missing -> {}, vm -> new MigrationOperations(vm).report(m)))
                 .onMessage(StartVm.class, m -> onStartVm(m, false))
                 .onMessage(NamesakeCleared.class, this::onNamesakeCleared)
                 .onMessage(RunAs.class, this::onRunAs)
@@ -272,18 +294,27 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(Describe.class, this::onDescribe)
                 .onMessage(GuestRequest.class, this::onGuestRequest)
                 .onMessage(GuestTracker.Event.class, m -> handled(() -> guestTracker.handle(m)))
+                .onMessage(SaveBase.class, this::onSaveBase)
+                .onMessage(MemoryRequest.class, this::onMemoryRequest)
                 .onMessage(
-                        SaveBase.class,
-                        m -> handled(() -> snapshotRequests.handle(m, vms.get(m.vm()), machines.apply(m.vm()))))
-                .onMessage(MemoryRequest.class, m -> handled(() -> memoryRequests.handle(m, vms.get(m.vm()))))
+                        PressureRequest.Balloon.class,
+                        m -> admit(
+                                m.vm(),
+                                OperationKind.BALLOON,
+                                Need.NOTHING,
+                                m.reply(),
+                                () -> memoryRequests.handle(m, vms, this::running)))
                 .onMessage(PressureRequest.class, m -> handled(() -> memoryRequests.handle(m, vms, this::running)))
                 .onMessage(SecretCheck.class, m -> handled(() -> m.respond(guests)))
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
-                .onMessage(GcRequest.class, m -> handled(() -> gcRequests.handle(m)))
+                .onMessage(GcRequest.class, this::onGcRequest)
                 .onMessage(GcRequestHandler.CheckIdle.class, m -> handled(gcRequests::checkIdle))
                 .onMessage(TakeUp.class, this::onTakeUp)
-                .onMessage(Step.class, this::onStep)
+                .onMessage(
+                        Step.class,
+                        m -> forward(
+                                m.vm(), new VmCommand.Submit(vm -> new MigrationOperations(vm).step(m)), m.reply()))
                 .onMessage(TakeIn.class, this::onTakeIn)
                 .onMessage(Lookup.class, this::onLookup)
                 .onMessage(MachineTold.class, this::onMachineTold)
@@ -299,9 +330,97 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
-    private Behavior<Command> onGuestRequest(GuestRequest m) {
-        guestTracker.noteSignal(m);
-        return handled(() -> guestRequests.handle(m));
+    /** Passes a request to a VM's queue. The actor of a VM that is gone may stop before it reads the request. */
+    private Behavior<Command> submit(String vm, Consumer<VmReply> missing, Consumer<VmContext> request) {
+        return isGone(vm)
+                ? handled(() -> missing.accept(missing(vm)))
+                : forward(vm, new VmCommand.Submit(request), missing);
+    }
+
+    private boolean isGone(String vm) {
+        return !vms.containsKey(vm) || vms.get(vm).view().in(VmState.GONE);
+    }
+
+    /** Runs a handler of this actor when the VM's queue allows it. The handler reports a missing VM itself. */
+    private Behavior<Command> admit(
+            String vm, OperationKind kind, Need need, Consumer<VmReply> refusal, Runnable handler) {
+        if (need != Need.NOTHING) {
+            used(vm);
+        }
+        return submit(
+                vm,
+                missing -> handler.run(),
+                context -> context.queue.submit(new SleepOperations(context)
+                        .withGuest(
+                                Operation.instant(kind, refusal, () -> context.parent.tell(new Admitted(handler))),
+                                () -> need)));
+    }
+
+    private void used(String vm) {
+        idle.ifPresent(sleep -> sleep.watch().used(vm));
+    }
+
+    private Behavior<Command> onGuestRequest(GuestRequest request) {
+        guestTracker.noteSignal(request);
+        if (request instanceof GuestRequest.AtConsole m) {
+            return admit(
+                    m.vm(),
+                    OperationKind.ACCESS,
+                    Need.RUNNING,
+                    refusal -> m.replyTo().tell(ConsolePart.failed(refusal.message())),
+                    () -> guestRequests.handle(m));
+        }
+        // These proceed at once, and wait for the guest agent while a sleeping VM wakes.
+        if (request instanceof GuestRequest.BeginInGuest m) {
+            admit(m.vm(), OperationKind.ACCESS, Need.RUNNING, refusal -> {}, () -> {});
+        } else if (request instanceof GuestRequest.BeginCopy m) {
+            admit(m.vm(), OperationKind.ACCESS, Need.RUNNING, refusal -> {}, () -> {});
+        }
+        return handled(() -> guestRequests.handle(request));
+    }
+
+    private Behavior<Command> onGcRequest(GcRequest m) {
+        boolean automatic = GcRequestHandler.IDLE.equals(m.trigger()) || PressureRequest.GC_TRIGGER.equals(m.trigger());
+        return admit(
+                m.vm(),
+                OperationKind.ACCESS,
+                automatic ? Need.NOTHING : Need.RUNNING,
+                refusal -> m.replyTo()
+                        .tell(GcSequence.failed(m.vm(), new ClusterException(refusal.code(), refusal.message()), null)),
+                () -> gcRequests.handle(m));
+    }
+
+    private Behavior<Command> onMemoryRequest(MemoryRequest m) {
+        boolean shows = m.verb() == MemoryRequest.Verb.SHOW;
+        return admit(
+                m.vm(),
+                shows ? OperationKind.ACCESS : OperationKind.QUERY,
+                shows ? Need.NOTHING : Need.RUNNING,
+                refusal -> m.replyTo().tell(new MemoryRequest.Response(refusal, null, null)),
+                () -> memoryRequests.handle(m, vms.get(m.vm())));
+    }
+
+    /** A snapshot does not count as use, because scheduled ones must not keep a VM awake. */
+    private Behavior<Command> onSaveBase(SaveBase m) {
+        return submit(
+                m.vm(),
+                missing -> m.replyTo()
+                        .tell(BaseSaver.Saved.failed(OperationKind.SNAPSHOT.cannot(m.vm()) + "it is not on this host")),
+                vm -> new SnapshotOperations(vm).take(m));
+    }
+
+    private Behavior<Command> onReconfigure(Reconfigure m) {
+        if (!m.dryRun()) {
+            used(m.vm());
+        }
+        return submit(
+                m.vm(),
+                missing -> ChangeOperations.untried(m)
+                        .accept(VmReply.failed(
+                                m.vm(),
+                                ErrorCode.CONFLICT,
+                                "VM " + m.vm() + " has not started on its host yet. Try again shortly")),
+                vm -> new ChangeOperations(vm).reconfigure(m));
     }
 
     private Behavior<Command> onNamesakeCleared(NamesakeCleared m) {
@@ -320,54 +439,35 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             getContext().pipeToSelf(host.clearNamesake(m.vm()), (done, failure) -> new NamesakeCleared(m, failure));
         } else if (m.stopped() != null && ready) {
             VmRecord record = VmRecord.stopped(m.spec(), m.epoch(), m.stopped());
-            spawn(record, VmActor.resume(host, getContext().getSelf(), record, VmState.STOPPED, null));
+            spawn(record, VmActor.resume(services, getContext().getSelf(), record, VmState.STOPPED, null));
             return onAct(new Act(m.vm(), Verb.STOP, null, m.stopped(), m.replyTo())); // Saves the record.
-        } else if (canStart(m.vm(), m.spec(), m.replyTo())) {
+        } else if (!ready) {
+            m.replyTo().tell(stillStarting(m.vm()));
+        } else {
+            String used = volumes.reserve(m.vm(), m.spec().extras().volumes());
+            if (!used.isEmpty()) {
+                return handled(() -> m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, used)));
+            }
             VmRecord record = VmRecord.of(m.vm(), m.spec(), m.epoch(), VmState.STARTING, "");
-            spawn(record, VmActor.start(host, getContext().getSelf(), record, m.replyTo()::tell));
+            spawn(record, VmActor.start(services, getContext().getSelf(), record, m.replyTo()::tell));
+            volumes.unreserve(m.vm());
         }
         return this;
     }
 
     private Behavior<Command> onRunAs(RunAs m) {
-        return canStart(m.vm(), m.spec(), m.replyTo())
-                ? forward(
-                        m.vm(),
-                        new VmCommand.RunAs(m.spec(), m.freshDisks(), m.anew(), m.replyTo()::tell),
-                        m.replyTo()::tell)
-                : this;
-    }
-
-    private Behavior<Command> start(Act m) {
-        HostedVm kept = vms.get(m.vm());
-        return kept == null || canStart(m.vm(), kept.record().spec(), m.replyTo())
-                ? apply(m, new VmEvent.StartRequested())
-                : this;
+        SpecRequest request = new SpecRequest(m.spec(), m.freshDisks(), m.anew());
+        return submitStart(m.vm(), m.replyTo()::tell, vm -> vm.runAs(request, m.replyTo()::tell));
     }
 
     private Behavior<Command> onAutoRestart(AutoRestart m) {
-        HostedVm kept = vms.get(m.vm());
-        return kept != null
-                        && canStart(
-                                m.vm(),
-                                kept.record().spec(),
-                                getContext().getSystem().ignoreRef())
-                ? forward(m.vm(), new VmCommand.Apply(new VmEvent.StartRequested(true), reply -> {}), reply -> {})
-                : this;
+        return submitStart(m.vm(), refusal -> {}, LifecycleOperations::restartByPolicy);
     }
 
-    /** Returns whether the VM can start now. If not, sends the reason to {@code replyTo}. */
-    private boolean canStart(String vm, ResolvedSpec spec, ActorRef<VmReply> replyTo) {
-        if (!ready) {
-            replyTo.tell(stillStarting(vm));
-            return false;
-        }
-        String used = volumes.conflict(vm, spec.extras().volumes());
-        if (!used.isEmpty()) {
-            replyTo.tell(VmReply.failed(vm, ErrorCode.CONFLICT, used));
-            return false;
-        }
-        return true;
+    private Behavior<Command> submitStart(String vm, Consumer<VmReply> refusal, Consumer<LifecycleOperations> start) {
+        return ready
+                ? submit(vm, refusal, context -> start.accept(new LifecycleOperations(context)))
+                : handled(() -> refusal.accept(stillStarting(vm)));
     }
 
     private VmReply missing(String vm) {
@@ -399,68 +499,48 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onAct(Act m) {
+        Consumer<VmReply> reply = m.replyTo()::tell;
+        if (m.verb() == Verb.WAKE) {
+            used(m.vm());
+        }
         return switch (m.verb()) {
-            case STOP -> apply(m, new VmEvent.StopRequested());
-            case END -> apply(m, new VmEvent.EndRequested());
-            case START -> start(m);
-            case REMOVE -> apply(m, new VmEvent.RemoveRequested());
-            case POWER_BUTTON, SHUT_DOWN -> shutDown(m);
-            case PAUSE, UNPAUSE, SLEEP, WAKE -> handled(() -> m.replyTo().tell(missing(m.vm())));
+            case START -> submitStart(m.vm(), reply, vm -> vm.start(reply));
+            case STOP, END ->
+                submit(m.vm(), reply, vm -> new LifecycleOperations(vm).stop(m.verb() == Verb.END, m.cause(), reply));
+            // A second removal must not report a VM as absent while its files are still being deleted.
+            case REMOVE ->
+                forward(
+                        m.vm(),
+                        new VmCommand.Submit(vm -> new LifecycleOperations(vm).remove(m.cause(), reply)),
+                        reply);
+            case POWER_BUTTON, SHUT_DOWN -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).shutDown(m));
+            case PAUSE ->
+                submit(m.vm(), reply, vm -> new SleepOperations(vm)
+                        .pause(m.cause().text(), reply));
+            case SLEEP ->
+                submit(m.vm(), reply, vm -> new SleepOperations(vm)
+                        .sleep(m.cause().text(), true, reply));
+            case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
+            case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
         };
-    }
-
-    private Behavior<Command> apply(Act m, VmEvent event) {
-        return forward(m.vm(), new VmCommand.Apply(event, m.cause(), m.replyTo()::tell), m.replyTo()::tell);
-    }
-
-    /** The VM is marked as stopped first, since its guest may power off before the request returns. */
-    private Behavior<Command> shutDown(Act m) {
-        HostedVm kept = vms.get(m.vm());
-        if (kept != null && kept.view().in(VmState.OUTGOING, VmState.INCOMING)) {
-            String message =
-                    "cannot shut down VM " + m.vm() + ": it is migrating. Try again when the migration has finished";
-            m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, message));
-            return this;
-        }
-        boolean runs = running(m.vm()).isPresent();
-        if (runs) {
-            kept.actor().tell(new VmCommand.ShutdownRequested(Objects.requireNonNullElse(m.patienceS(), 0), m.cause()));
-        }
-        Consumer<VmReply> reply = result -> {
-            if (runs && !result.ok()) {
-                kept.actor().tell(new VmCommand.ShutDownRefused());
-            }
-            m.replyTo().tell(result);
-        };
-        if (m.verb() == Verb.POWER_BUTTON) {
-            return askGuest(m.vm(), "press the power button of", Machine::pressPowerButton, reply);
-        }
-        return replyWhenDone(m.vm(), guests.agents().shutDown(m.vm(), m.patienceS()), reply);
     }
 
     private Behavior<Command> onSetBalloon(SetBalloon m) {
-        return askGuest(
-                m.vm(),
-                "resize the memory balloon of",
-                machine -> memoryRequests.setBalloon(vms.get(m.vm()), machine, m.targetMib() * BYTES_PER_MIB),
-                m.replyTo()::tell);
-    }
-
-    private Behavior<Command> askGuest(
-            String vm, String action, Function<RemoteMachine, CompletionStage<?>> what, Consumer<VmReply> reply) {
-        Optional<RemoteMachine> machine = running(vm);
-        if (machine.isEmpty()) {
-            reply.accept(
-                    VmReply.failed(vm, ErrorCode.CONFLICT, "cannot " + action + " VM " + vm + ": it is not running"));
-            return this;
-        }
-        return replyWhenDone(vm, what.apply(machine.get()), reply);
-    }
-
-    private Behavior<Command> replyWhenDone(String vm, CompletionStage<?> work, Consumer<VmReply> reply) {
-        work.whenComplete((done, failure) -> reply.accept(
-                failure == null ? VmReply.done(vm) : VmReply.failed(vm, ErrorCode.REFUSED, Causes.text(failure))));
-        return this;
+        return admit(m.vm(), OperationKind.BALLOON, Need.RUNNING, m.replyTo()::tell, () -> running(m.vm())
+                .ifPresentOrElse(
+                        machine -> memoryRequests
+                                .setBalloon(vms.get(m.vm()), machine, m.targetMib() * BYTES_PER_MIB)
+                                .whenComplete((done, failure) -> m.replyTo()
+                                        .tell(
+                                                failure == null
+                                                        ? VmReply.done(m.vm())
+                                                        : VmReply.failed(
+                                                                m.vm(), ErrorCode.REFUSED, Causes.text(failure)))),
+                        () -> m.replyTo()
+                                .tell(VmReply.failed(
+                                        m.vm(),
+                                        ErrorCode.CONFLICT,
+                                        OperationKind.BALLOON.cannot(m.vm()) + "it is not running"))));
     }
 
     private Behavior<Command> onDeviceFaulted(DeviceFaulted m) {
@@ -498,7 +578,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             if (step instanceof Inventory.Step.TakeUp up) {
                 RemoteMachine machine =
                         up.machine() ? machines.apply(up.record().name()).orElse(null) : null;
-                spawn(up.record(), VmActor.resume(host, getContext().getSelf(), up.record(), up.state(), machine));
+                spawn(up.record(), VmActor.resume(services, getContext().getSelf(), up.record(), up.state(), machine));
             } else if (step instanceof Inventory.Step.Discard discard) {
                 getContext()
                         .getLog()
@@ -532,25 +612,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return ended.exceptionally(failure -> null).thenCompose(done -> host.delete(vm));
     }
 
-    private Behavior<Command> onStep(Step m) {
-        CompletableFuture<Void> goesOn = snapshots.goesOn(m.vm()).toCompletableFuture();
-        if (m.event() instanceof VmEvent.OutgoingBegun && !goesOn.isDone()) {
-            getContext()
-                    .pipeToSelf(
-                            goesOn,
-                            (done, failure) -> m); // The snapshot would resume the guest during the migration's pause.
-            return this;
-        }
-        HostedVm kept = vms.get(m.vm());
-        if (kept != null && m.record() != null) {
-            kept.actor().tell(new VmCommand.ReplaceRecord(m.record()));
-        }
-        return forward(m.vm(), new VmCommand.Apply(m.event(), m.reply()), m.reply());
-    }
-
     private Behavior<Command> onTakeIn(TakeIn m) {
         if (!vms.containsKey(m.record().name())) {
-            spawn(m.record(), VmActor.resume(host, getContext().getSelf(), m.record(), VmState.INCOMING, m.machine()));
+            spawn(
+                    m.record(),
+                    VmActor.resume(services, getContext().getSelf(), m.record(), VmState.INCOMING, m.machine()));
         }
         m.done().run();
         return this;
@@ -578,13 +644,18 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         if (before == null || !before.view().state().equals(m.view().state())) {
             host.care().changed(m.view());
         }
-        vms.computeIfPresent(m.view().name(), (vm, kept) -> new HostedVm(kept.actor(), m.view(), m.record()));
+        vms.computeIfPresent(
+                m.view().name(), (vm, kept) -> new HostedVm(kept.actor(), m.view(), m.record(), m.suspendsOrResumes()));
+        if (before != null && before.suspendsOrResumes() && !m.suspendsOrResumes()) {
+            idle.ifPresent(sleep -> sleep.settled(m.view().name()));
+        }
         guestTracker.onStateChange(m.view(), m.record());
         return this;
     }
 
     private Behavior<Command> onVmEnded(VmEnded m) {
         vms.remove(m.vm());
+        volumes.forget(m.vm());
         guestTracker.forget(m.vm());
         return this;
     }
@@ -600,8 +671,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private void spawn(VmRecord record, Behavior<VmCommand> behavior) {
+        volumes.update(record.name(), record.state(), record.spec().extras().volumes());
         ActorRef<VmCommand> actor = getContext().spawn(behavior, "vm-" + record.name() + "-" + record.epoch());
         getContext().watchWith(actor, new VmEnded(record.name()));
-        vms.put(record.name(), new HostedVm(actor, VmView.of(record), record));
+        vms.put(record.name(), new HostedVm(actor, VmView.of(record), record, false));
     }
 }

@@ -36,6 +36,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The services that the VMs of one host share, and the list of {@link VmHook}s that use them. Thread-safe. */
@@ -70,6 +71,7 @@ final class HostServices implements MachineStarter.Host {
     final Hibernation hibernation;
     final MachineStarter starter;
 
+    volatile Consumer<HostActor.Submit> queues = HostActor.Submit::refuse;
     volatile Care care = Care.NONE;
     volatile Optional<PersistentMemories> persistent = Optional.empty();
     volatile Optional<VolumeReplicator> replicas = Optional.empty();
@@ -109,6 +111,12 @@ final class HostServices implements MachineStarter.Host {
         disks.volumes().identifyBy(rules::volumes);
         requests.mergePagesIf(rules::mergesPages);
         replicas = Optional.of(copies.replicator());
+    }
+
+    /** Connects the background work to the operation queues of the VMs. */
+    void submitTo(Consumer<HostActor.Submit> host) {
+        queues = host;
+        boots.submitTo(host);
     }
 
     Path directory(String vm) {
@@ -194,7 +202,7 @@ final class HostServices implements MachineStarter.Host {
             networks.detach(vm);
         }
         if (itsDisks) {
-            disks.holding(vm, List.of(), () -> DiskLayers.clear(directory(vm)));
+            DiskLayers.clear(directory(vm));
         }
     }
 

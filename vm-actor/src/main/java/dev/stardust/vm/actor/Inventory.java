@@ -222,6 +222,9 @@ public final class Inventory {
         if (machine.phase() == Phase.FAILED) {
             return new Step.TakeUp(now.in(VmState.FAILED, machine.reason()), VmState.FAILED, true);
         }
+        if (record.state() == VmState.STARTING && record.stoppedIn() != null) {
+            return new Step.TakeUp(now.in(VmState.STOPPING, ""), VmState.STOPPING, true);
+        }
         if (record.state() == VmState.PAUSED && machine.phase() == Phase.PAUSED) {
             return new Step.TakeUp(now, VmState.PAUSED, true);
         }

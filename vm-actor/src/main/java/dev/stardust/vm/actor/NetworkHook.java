@@ -67,19 +67,22 @@ record NetworkHook(HostServices host) implements VmHook {
     @Override
     public void sleep(Suspension suspension, Step next) throws IOException {
         VmRecord vm = suspension.vm();
-        if (vm.state() != VmState.PAUSED && !drain(vm.name(), suspension.guests()) && suspension.onlyIfIdle()) {
+        if (vm.state() != VmState.PAUSED && !drain(suspension) && suspension.onlyIfIdle()) {
             throw new ClusterException(ErrorCode.CONFLICT, "it has open connections");
         }
         next.run();
     }
 
     /** Waits for the guest's connections to close. Returns false if some stay open. */
-    private boolean drain(String vm, GuestWork guests) {
+    private boolean drain(Suspension suspension) {
+        String vm = suspension.vm().name();
         long startNs = System.nanoTime();
         while (host.hibernation.ports().gate(vm).connections() > 0
-                || AgentHook.attempt(guests.agents().metrics(vm))
+                || suspension
+                        .attempt(suspension.guests().agents().metrics(vm))
                         .filter(VmActivity::hasConnections)
                         .isPresent()) {
+            suspension.operation().checkCancelled();
             if (System.nanoTime() - startNs > DRAIN_NS) {
                 return false;
             }

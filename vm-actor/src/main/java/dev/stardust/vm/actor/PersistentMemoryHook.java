@@ -36,7 +36,7 @@ record PersistentMemoryHook(HostServices host) implements VmHook {
     public void sleep(Suspension suspension, Step next) throws IOException {
         VmRecord vm = suspension.vm();
         if (isUsedBy(vm)) {
-            AgentHook.attempt(host.persistent.orElseThrow().save(vm.spec()));
+            suspension.attempt(host.persistent.orElseThrow().save(vm.spec()));
         }
         next.run();
         host.persistent.ifPresent(memories -> memories.suspend(vm.name()));

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,12 +27,24 @@ final class RecordWriter {
         last = write;
     }
 
+    /** Changes the record that the earlier writes leave. A failure is only logged. */
+    void update(String vm, UnaryOperator<VmRecord> change) {
+        append(idle().thenCompose(done -> host.find(vm))
+                .thenCompose(saved ->
+                        saved.map(change).map(host::save).orElseGet(() -> CompletableFuture.completedStage(null))));
+        whenWritten(vm, () -> {});
+    }
+
     /** Saves a record and then runs {@code then}, on any thread. A failure is only logged. */
     void save(VmRecord record, Runnable then) {
         append(idle().thenCompose(done -> host.save(record)));
+        whenWritten(record.name(), then);
+    }
+
+    private void whenWritten(String vm, Runnable then) {
         last.whenComplete((saved, failure) -> {
             if (failure != null) {
-                LOG.warn("cannot save the state of VM {} to the data directory", record.name(), failure);
+                LOG.warn("cannot save the state of VM {} to the data directory", vm, failure);
             }
             then.run();
         });

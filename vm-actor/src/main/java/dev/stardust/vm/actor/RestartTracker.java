@@ -25,9 +25,6 @@ final class RestartTracker {
     /** The number of shutdown requests since the last start that have not failed. */
     private int shutdownRequests;
 
-    /** Whether the last start was automatic. */
-    private boolean automatic;
-
     private long beganMs = System.currentTimeMillis();
 
     RestartTracker(Care care) {
@@ -41,10 +38,6 @@ final class RestartTracker {
     /** Notes that the guest has powered off or reset by itself. */
     void guestEnded(ReasonCode reason) {
         reboots = answered && reason == ReasonCode.GUEST_RESET;
-    }
-
-    boolean startedAutomatically() {
-        return automatic;
     }
 
     /**
@@ -77,7 +70,6 @@ final class RestartTracker {
     VmRecord starting(VmRecord vm, boolean byItself) {
         boolean counts = !reboots && !vm.wasStoppedFor(StopCause.Kind.DRAIN);
         int restarts = !byItself ? 0 : vm.restarts() + (counts ? 1 : 0);
-        automatic = byItself;
         answered = false;
         reboots = false;
         beganMs = System.currentTimeMillis();
@@ -130,7 +122,8 @@ final class RestartTracker {
     }
 
     /** Returns the VM's status for other nodes and for users. {@code machine} may be null. */
-    VmView view(VmRecord record, VmState state, long sinceMs, RemoteMachine machine, String hypervisor) {
+    VmView view(
+            VmRecord record, VmState state, long sinceMs, RemoteMachine machine, String hypervisor, String operation) {
         return new VmView(
                 record.name(),
                 state.label(),
@@ -149,6 +142,7 @@ final class RestartTracker {
                 record.spec().id(),
                 state.rests() && !reboots(record) && delayMs(record).isPresent()
                         ? ReasonCode.RESTART_PENDING
-                        : record.reasonCode());
+                        : record.reasonCode(),
+                operation);
     }
 }

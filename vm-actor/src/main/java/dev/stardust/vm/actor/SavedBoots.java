@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +33,8 @@ public final class SavedBoots {
 
     private BaseSaver saver;
     private Function<String, Optional<RemoteMachine>> machines = vm -> Optional.empty();
+
+    private volatile Consumer<HostActor.Submit> queues = HostActor.Submit::refuse;
 
     private record Booting(String key, VmRecord record) {}
 
@@ -61,6 +64,11 @@ public final class SavedBoots {
         machines = found;
     }
 
+    /** Connects to the operation queues of the host's VMs. */
+    void submitTo(Consumer<HostActor.Submit> host) {
+        queues = host;
+    }
+
     /**
      * Returns the record to start the VM with, which resumes from a cached boot if one matches.
      *
@@ -87,17 +95,11 @@ public final class SavedBoots {
     CompletionStage<Void> agentResponded(String vm) {
         Booting first = booting.remove(vm);
         Optional<RemoteMachine> machine = first == null || saver == null ? Optional.empty() : machines.apply(vm);
-        // A snapshot that is already in progress may be waiting for the setup that follows this call.
-        if (machine.isEmpty() || cache.find(first.key()).isPresent() || saver.isBusy(vm)) {
+        if (machine.isEmpty() || cache.find(first.key()).isPresent()) {
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> goesOn = new CompletableFuture<>();
-        catalog.holding(() -> saver.save(
-                                first.record(),
-                                machine.get(),
-                                BaseSaver.Moment.now(() -> goesOn.complete(null)),
-                                Keeping.WHOLE)
-                        .thenCompose(saved -> add(first.key(), saved)))
+        catalog.holding(() -> save(first.record(), machine.get(), goesOn).thenCompose(saved -> add(first.key(), saved)))
                 .whenComplete((done, failure) -> {
                     goesOn.complete(null);
                     if (failure != null) {
@@ -105,6 +107,17 @@ public final class SavedBoots {
                     }
                 });
         return goesOn;
+    }
+
+    private CompletionStage<BaseSaver.Saved> save(VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
+        CompletableFuture<BaseSaver.Saved> saved = new CompletableFuture<>();
+        BaseSaver.Moment hooks = BaseSaver.Moment.now(() -> resumed.complete(null));
+        queues.accept(new HostActor.Submit(
+                vm.name(),
+                missing -> saved.complete(BaseSaver.Saved.failed(missing.message())),
+                context -> new SnapshotOperations(context)
+                        .takeBoot(machine, () -> saver.save(vm, machine, hooks, Keeping.WHOLE), saved::complete)));
+        return saved;
     }
 
     private CompletionStage<Void> add(String key, BaseSaver.Saved saved) {

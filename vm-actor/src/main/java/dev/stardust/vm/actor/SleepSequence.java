@@ -22,9 +22,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The steps that pause one VM, put it to sleep or resume it. They act on its machine and its state, inside its {@link VmHook}s. Methods block; {@link SleepHandler} runs one at a time.
+ * The steps that pause one VM, put it to sleep or resume it. They act on its machine and its state, inside its {@link VmHook}s. Methods block,
+ * and give up between two steps if their operation is cancelled.
  */
-record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, GuestWork guests, BaseSaver snapshots) {
+record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, GuestWork guests, Operation operation) {
     private static final Logger LOG = LoggerFactory.getLogger(SleepSequence.class);
 
     private static final long ACTOR_TIMEOUT_S = 120;
@@ -46,7 +47,8 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
             apply(new VmEvent.Paused(why.equals(SleepRequest.WAITING) ? vm.reason() : why));
             return;
         }
-        host.hooks().suspend(new VmHook.Suspension(vm, false, false, guests, snapshots), () -> {
+        host.hooks().suspend(suspension(vm), () -> {
+            operation.checkCancelled();
             try {
                 // The record comes first, so that a restarted node never finds a paused guest that should run.
                 apply(new VmEvent.Paused(why));
@@ -62,7 +64,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         VmRecord vm = require(VmState.PAUSED, VmState.RUNNING);
         if (vm.state() == VmState.PAUSED) {
             machine().resume().toCompletableFuture().join();
-            host.hooks().resume(vm, guests, () -> apply(new VmEvent.Resumed()));
+            host.hooks().resume(suspension(vm), () -> apply(new VmEvent.Resumed()));
         }
     }
 
@@ -84,11 +86,13 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
             throw new IOException(obstacle.get());
         }
         RemoteMachine machine = machine();
-        VmHook.Suspension suspension = new VmHook.Suspension(vm, true, onlyIfIdle, guests, snapshots);
+        VmHook.Suspension suspension = new VmHook.Suspension(vm, true, onlyIfIdle, guests, operation);
         host.hooks().suspend(suspension, () -> {
             try {
+                operation.checkCancelled();
                 hibernation().begin(vm.spec(), machine);
                 host.hooks().sleep(suspension, () -> {
+                    operation.checkCancelled();
                     hibernation().save(host.placed(vm, null), machine);
                     apply(new VmEvent.FellAsleep(why));
                 });
@@ -98,6 +102,10 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
             }
         });
         hibernation().settle(vm.spec());
+    }
+
+    private VmHook.Suspension suspension(VmRecord vm) {
+        return new VmHook.Suspension(vm, false, false, guests, operation);
     }
 
     private void cancel(VmRecord vm, RemoteMachine machine) {
@@ -116,7 +124,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
 
     void wake() throws IOException {
         if (waitsForMemory(record())) {
-            host.starter().admitWake(record().spec()).toCompletableFuture().join();
+            operation.unlessCancelled(host.starter().admitWake(record().spec())).join();
             unpause();
         }
         VmRecord vm = require(VmState.SLEEPING, VmState.RUNNING, VmState.OUTGOING);
@@ -125,13 +133,14 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         }
         RemoteMachine machine;
         try {
-            host.starter().admitWake(vm.spec()).toCompletableFuture().join();
+            operation.unlessCancelled(host.starter().admitWake(vm.spec())).join();
             machine = hibernation().wake(host.placed(vm, null), source -> host.start(vm, source));
         } catch (IOException | RuntimeException e) {
+            operation.checkCancelled();
             throw notWoken(vm, e);
         }
         try {
-            host.hooks().resume(vm, guests, () -> this.<VmReply>ask(reply -> new VmCommand.Woke(machine, reply))
+            host.hooks().resume(suspension(vm), () -> this.<VmReply>ask(reply -> new VmCommand.Woke(machine, reply))
                     .orThrow());
         } finally {
             hibernation().awake(name);

@@ -8,21 +8,17 @@ import dev.stardust.vm.actor.VmCommand.GracePeriodExpired;
 import dev.stardust.vm.actor.VmCommand.GuestChanged;
 import dev.stardust.vm.actor.VmCommand.MachineReport;
 import dev.stardust.vm.actor.VmCommand.Outcome;
-import dev.stardust.vm.actor.VmCommand.ReplaceRecord;
 import dev.stardust.vm.actor.VmCommand.RestartDue;
 import dev.stardust.vm.actor.VmCommand.RestoreFailed;
-import dev.stardust.vm.actor.VmCommand.RunAs;
-import dev.stardust.vm.actor.VmCommand.ShutDownRefused;
 import dev.stardust.vm.actor.VmCommand.ShutdownIgnored;
-import dev.stardust.vm.actor.VmCommand.ShutdownRequested;
 import dev.stardust.vm.actor.VmCommand.Uptime;
 import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.worker.RemoteMachine;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -30,60 +26,63 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.japi.function.Function;
 
 /**
- * The actor for one VM on one host. It turns requests, timers and the reports of the machine and the guest into
- * {@link VmTransitions}. When the node shuts down, the actor stops but the VM keeps running.
+ * The actor for one VM on one host. Everything that is done to the VM passes through its {@link OperationQueue}. Timers
+ * and the reports of the machine and the guest become {@link VmTransitions}. When the node shuts down, the actor stops
+ * but the VM keeps running.
  */
 final class VmActor extends AbstractBehavior<VmCommand> {
-    private static final Duration SHUTDOWN_REQUEST_TIMEOUT = Duration.ofMinutes(5);
-
+    private final VmContext operations;
     private final VmHost host;
-    private final ActorRef<HostActor.Command> parent;
     private final VmTransitions vm;
 
-    private VmActor(
-            ActorContext<VmCommand> context, VmHost host, ActorRef<HostActor.Command> parent, VmTransitions vm) {
+    private VmActor(ActorContext<VmCommand> context, VmContext operations) {
         super(context);
-        this.host = host;
-        this.parent = parent;
-        this.vm = vm;
+        this.operations = operations;
+        host = operations.services.host();
+        vm = operations.transitions;
+        new SnapshotOperations(operations).adoptUnfinished();
     }
 
     /** Creates the actor of a new VM, which it records and starts. */
     static Behavior<VmCommand> start(
-            VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, Consumer<VmReply> reply) {
+            VmContext.Services services, ActorRef<HostActor.Command> parent, VmRecord record, Consumer<VmReply> reply) {
         return Behaviors.setup(context -> {
-            VmTransitions vm = new VmTransitions(context, host, parent, record, VmState.STARTING, null);
-            vm.startNew(reply);
-            return new VmActor(context, host, parent, vm);
+            VmActor actor =
+                    new VmActor(context, new VmContext(context, services, parent, record, VmState.STARTING, null));
+            actor.vm.startNew(reply);
+            return actor;
         });
     }
 
     /** Creates the actor of an existing VM: one that a restarted node found, a stopped one, or an incoming migration. */
     static Behavior<VmCommand> resume(
-            VmHost host, ActorRef<HostActor.Command> parent, VmRecord record, VmState state, RemoteMachine machine) {
+            VmContext.Services services,
+            ActorRef<HostActor.Command> parent,
+            VmRecord record,
+            VmState state,
+            RemoteMachine machine) {
         return Behaviors.setup(context -> {
-            VmTransitions vm = new VmTransitions(context, host, parent, record, state, machine);
-            vm.adopt();
+            VmActor actor = new VmActor(context, new VmContext(context, services, parent, record, state, machine));
+            actor.vm.adopt();
             if (machine != null) {
                 context.pipeToSelf(
                         machine.status(), (status, failure) -> new Uptime(failure == null ? status.uptimeMs() : 0));
             }
-            return new VmActor(context, host, parent, vm);
+            return actor;
         });
     }
 
     @Override
     public Receive<VmCommand> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Apply.class, by(vm::onApply))
-                .onMessage(RunAs.class, by(vm::onRunAs))
+                .onMessage(VmCommand.Submit.class, by(m -> m.request().accept(operations)))
+                .onMessage(VmCommand.Run.class, by(m -> m.task().run()))
+                .onMessage(Apply.class, by(m -> vm.apply(m.event(), m.reply())))
                 .onMessage(MachineReport.class, by(this::onMachineReport))
-                .onMessage(ReplaceRecord.class, by(vm::onReplaceRecord))
                 .onMessage(Booted.class, by(m -> vm.onBooted(m).ifPresent(this::onMachineReport)))
-                .onMessage(VmCommand.Woke.class, by(vm::onWoke))
+                .onMessage(VmCommand.Woke.class, by(m -> vm.onWoke(m).ifPresent(this::onMachineReport)))
                 .onMessage(VmCommand.Inspect.class, by(m -> m.reply()
                         .accept(vm.record().in(vm.state()))))
-                .onMessage(VmCommand.Reconfigured.class, by(vm::onReconfigured))
                 .onMessage(GracePeriodExpired.class, by(vm::onGracePeriodExpired))
                 .onMessage(Outcome.class, m -> m.life() == vm.life(), by(m -> vm.apply(m.event(), reply -> {})))
                 .onMessage(RestoreFailed.class, by(vm::onRestoreFailed))
@@ -92,39 +91,26 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .onMessage(VmCommand.RetryStart.class, by(m -> vm.retryStart()))
                 .onMessage(Deleted.class, this::onDeleted)
                 .onMessage(Uptime.class, by(vm::onUptime))
-                .onMessage(ShutdownRequested.class, by(this::onShutdownRequested))
                 .onMessage(
                         ShutdownIgnored.class,
                         m -> m.life() == vm.life() && vm.state().isActive(),
                         by(m -> vm.withdrawStop()))
-                .onMessage(ShutDownRefused.class, by(m -> onShutdownRefused()))
                 .onMessage(GuestChanged.class, by(this::onGuestChanged))
                 .onMessage(RestartDue.class, by(this::onRestartDue))
                 .onAnyMessage(outdated -> this)
+                .onSignal(PostStop.class, signal -> {
+                    operations.actorStopped();
+                    return this;
+                })
                 .build();
     }
 
     private <M> Function<M, Behavior<VmCommand>> by(Consumer<M> handler) {
         return message -> {
             handler.accept(message);
+            operations.dispatch();
             return this;
         };
-    }
-
-    private void onShutdownRefused() {
-        if (vm.state().isActive() && vm.restarts().shutdownRefused()) {
-            vm.withdrawStop();
-        }
-    }
-
-    private void onShutdownRequested(ShutdownRequested m) {
-        getContext()
-                .scheduleOnce(
-                        SHUTDOWN_REQUEST_TIMEOUT.plusSeconds(
-                                Math.max(m.patienceS(), vm.record().spec().patienceS())),
-                        getContext().getSelf(),
-                        new ShutdownIgnored(vm.life()));
-        vm.update(vm.restarts().shutdownRequested(vm.record(), m.cause()));
     }
 
     private void onGuestChanged(GuestChanged m) {
@@ -138,20 +124,22 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         }
     }
 
-    /** The restart goes through the host actor, which knows whether another VM has taken the volumes by now. */
+    /** The restart goes through the host actor, which knows whether the host may start VMs yet. */
     private void onRestartDue(RestartDue m) {
         if (m.life() == vm.life()
                 && vm.state().rests()
                 && vm.restarts().delayMs(vm.record()).isPresent()) {
             if (host.care().mayStart(vm.record())) {
-                parent.tell(new HostActor.AutoRestart(vm.record().name()));
+                operations.parent.tell(new HostActor.AutoRestart(vm.record().name()));
             }
             vm.checkRestartAfter(VmTransitions.RESTART_RETRY);
         }
     }
 
     private void onMachineReport(MachineReport told) {
-        if (vm.state() == VmState.STARTING) {
+        // A guest can exit before this actor has its new machine.
+        if (vm.state() == VmState.STARTING
+                || (vm.state() == VmState.SLEEPING && operations.queue.has(OperationKind.WAKE::equals))) {
             vm.postpone(told);
             return;
         }

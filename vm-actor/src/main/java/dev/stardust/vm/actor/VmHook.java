@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
@@ -26,7 +27,19 @@ interface VmHook {
     record Start(VmRecord vm, StartSource source, Function<RemoteMachine, CompletionStage<?>> fillMemory) {}
 
     /** A pause or, if {@code sleeps}, a sleep. With {@code onlyIfIdle}, an open connection cancels the sleep. */
-    record Suspension(VmRecord vm, boolean sleeps, boolean onlyIfIdle, GuestWork guests, BaseSaver snapshots) {}
+    record Suspension(VmRecord vm, boolean sleeps, boolean onlyIfIdle, GuestWork guests, Operation operation) {
+        /** After this time, a guest that hangs or still boots is treated like one without an agent. */
+        static final int GUEST_TIMEOUT_S = 15;
+
+        /** Waits for a step that a guest can delay. Returns empty if it fails, takes too long or is cancelled. */
+        <T> Optional<T> attempt(CompletionStage<T> step) {
+            return Optional.ofNullable(operation
+                    .unlessCancelled(step)
+                    .orTimeout(GUEST_TIMEOUT_S, TimeUnit.SECONDS)
+                    .exceptionally(failure -> null)
+                    .join());
+        }
+    }
 
     /** One end of a migration: the host {@code self}. */
     record Move(VmRecord vm, String self, Catalog catalog) {}
@@ -66,7 +79,7 @@ interface VmHook {
     }
 
     /** Wraps the step that reports a VM as running, once its guest executes again after a pause or a sleep. */
-    default void resume(VmRecord vm, GuestWork guests, Step next) throws IOException {
+    default void resume(Suspension suspension, Step next) throws IOException {
         next.run();
     }
 

@@ -98,8 +98,8 @@ final class VmHooks implements VmHook {
     }
 
     @Override
-    public void resume(VmRecord vm, GuestWork guests, Step next) throws IOException {
-        nest(forward, (hook, rest) -> hook.resume(vm, guests, rest), next);
+    public void resume(Suspension suspension, Step next) throws IOException {
+        nest(forward, (hook, rest) -> hook.resume(suspension, rest), next);
     }
 
     @Override

@@ -2,16 +2,13 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
 import dev.stardust.vm.actor.VmCommand.Deleted;
 import dev.stardust.vm.actor.VmCommand.GracePeriodExpired;
 import dev.stardust.vm.actor.VmCommand.MachineReport;
 import dev.stardust.vm.actor.VmCommand.Outcome;
-import dev.stardust.vm.actor.VmCommand.ReplaceRecord;
 import dev.stardust.vm.actor.VmCommand.RestartDue;
 import dev.stardust.vm.actor.VmCommand.RestoreFailed;
-import dev.stardust.vm.actor.VmCommand.RunAs;
 import dev.stardust.vm.actor.VmCommand.Uptime;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -24,9 +21,28 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
  * The state of one VM. It applies the transitions of {@link VmLifecycle}, has the {@link VmHost} do the work for each,
- * and reports every new state to {@link HostActor}. Confined to the thread of its {@link VmActor}.
+ * and reports every new state to its {@link Owner}. Confined to the thread of its {@link VmActor}.
  */
 final class VmTransitions {
+    /** The side of the actor that knows the VM's operations. */
+    interface Owner {
+        /** The VM's state or record has changed. */
+        void changed();
+
+        /** Returns whether a stop or a removal waits for the start in progress. */
+        boolean isStartCancelled();
+
+        /** Starts the VM again after its guest has requested a reboot. */
+        void reboot();
+
+        /** Cancels the operations of a VM that is leaving this host. Completes when its files can be deleted. */
+        CompletionStage<Void> endOperations();
+    }
+
+    private record Restart(SpecRequest request, Consumer<VmReply> reply) {}
+
+    private static final Duration SHUTDOWN_REQUEST_TIMEOUT = Duration.ofMinutes(5);
+
     /** How long a guest may take to flush its disks and power off. */
     private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
 
@@ -39,6 +55,7 @@ final class VmTransitions {
     private final RecordWriter writer;
     private final StartSequence starts;
     private final ActorRef<HostActor.Command> parent;
+    private final Owner owner;
     private VmRecord record;
     private VmState state;
     private long sinceMs = System.currentTimeMillis();
@@ -49,14 +66,8 @@ final class VmTransitions {
     /** Counts the VM's starts, so that late messages from an earlier run can be ignored. */
     private int life;
 
-    /** Whether to remove the VM as soon as its start has finished. */
-    private boolean removed;
-
-    /** Whether the current start has had to wait. A stop request then cancels it. */
-    private boolean deferred;
-
-    /** The request to apply once the VM has stopped. */
-    private RunAs pendingChange;
+    /** The start that follows the stop in progress. */
+    private Restart restart;
 
     private Consumer<VmReply> waiting = reply -> {};
 
@@ -64,6 +75,7 @@ final class VmTransitions {
             ActorContext<VmCommand> context,
             VmHost host,
             ActorRef<HostActor.Command> parent,
+            Owner owner,
             VmRecord record,
             VmState state,
             RemoteMachine machine) {
@@ -71,6 +83,7 @@ final class VmTransitions {
         this.host = host;
         this.restarts = new RestartTracker(host.care());
         this.parent = parent;
+        this.owner = owner;
         this.record = record;
 
         this.state = state;
@@ -95,6 +108,15 @@ final class VmTransitions {
         return restarts;
     }
 
+    /** Returns the VM's machine, or null. */
+    RemoteMachine machine() {
+        return machine.current();
+    }
+
+    boolean reboots() {
+        return state.rests() && restarts.reboots(record);
+    }
+
     void startNew(Consumer<VmReply> reply) {
         waiting = reply;
         publish();
@@ -107,19 +129,42 @@ final class VmTransitions {
         starts.guestRan();
         publish();
         scheduleRestart();
+        if (state == VmState.STOPPING) {
+            destroyMachine();
+        }
     }
 
+    /** Keeps the report of a machine that the VM does not have yet; null drops it. */
     void postpone(MachineReport report) {
         earlyReport = report;
     }
 
-    void onWoke(VmCommand.Woke m) {
+    /** Returns the report of the new machine that arrived during the wake, if any. */
+    Optional<MachineReport> onWoke(VmCommand.Woke m) {
         if (state == VmState.SLEEPING) {
             machine.attach(m.machine());
         } else {
             var unused = m.machine().destroy();
         }
         apply(new VmEvent.Resumed(), m.reply());
+        return Optional.ofNullable(earlyReport);
+    }
+
+    /** Notes that the guest was asked to shut down within {@code patienceS} seconds, and must not be restarted. */
+    void shutdownRequested(int patienceS, StopCause cause) {
+        context.scheduleOnce(
+                SHUTDOWN_REQUEST_TIMEOUT.plusSeconds(
+                        Math.max(patienceS, record.spec().patienceS())),
+                context.getSelf(),
+                new VmCommand.ShutdownIgnored(life));
+        update(restarts.shutdownRequested(record, cause));
+    }
+
+    /** Notes that a request to shut down did not reach the guest. */
+    void shutdownRefused() {
+        if (state.isActive() && restarts.shutdownRefused()) {
+            withdrawStop();
+        }
     }
 
     void withdrawStop() {
@@ -128,7 +173,7 @@ final class VmTransitions {
         }
     }
 
-    void update(VmRecord changed) {
+    private void update(VmRecord changed) {
         record = changed;
         publish();
         writer.save(record, () -> {});
@@ -151,106 +196,77 @@ final class VmTransitions {
         }
     }
 
-    void onApply(Apply message) {
-        if (state == VmState.STARTING && message.event() instanceof VmEvent.RemoveRequested) {
-            removed = true; // A start can take long. Reply now, since the removal is certain to follow it.
-            message.reply().accept(VmReply.done(record.name()));
-            return;
+    /** Records a stop that waits for the start in progress, so that a restarted node completes it. */
+    void stopAfterStart(StopCause cause) {
+        record = restarts.stopped(record, cause);
+        publish();
+        VmRecord stopped = record;
+        // The start has saved the spec that it uses, which this actor learns only when the start has finished.
+        writer.update(stopped.name(), saved -> saved.withRestartState(stopped.stoppedIn(), saved.restarts())
+                .withStopCause(stopped.stopCause()));
+    }
+
+    void stop(VmEvent event, StopCause cause, Consumer<VmReply> reply) {
+        if (VmLifecycle.next(state, event).isPresent()) {
+            record = restarts.stopped(record, cause);
         }
-        if (message.event() instanceof VmEvent.StartRequested start
-                && start.byItself()
-                && (!state.rests() || restarts.delayMs(record).isEmpty())) {
-            return;
-        }
-        if (message.event() instanceof VmEvent.StartRequested
-                && state == VmState.STARTING
-                && record.stoppedIn() != null) {
-            waiting = waiting.andThen(message.reply()); // The second half of a restart.
-            withdrawStop();
-            return;
-        }
-        if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
-            if (state == VmState.STARTING && (deferred || restarts.startedAutomatically())) {
-                // A VM in a crash loop is rarely seen stopped, so accept the stop while it starts.
-                message.reply().accept(VmReply.done(record.name()));
-                update(restarts.stopped(record, message.cause()));
-                return;
-            }
-            if (VmLifecycle.next(state, message.event()).isPresent()) {
-                record = restarts.stopped(record, message.cause());
-            }
-        }
-        boolean staysDown =
-                message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.RemoveRequested;
-        if (staysDown && pendingChange != null) {
-            pendingChange.refuse("was stopped or removed before the change could be applied");
-            pendingChange = null;
-        }
-        if (message.event() instanceof VmEvent.StopRequested && lostLastSave()) {
-            // The request completes a graceful shutdown, whose client has not seen the failure yet.
-            VmReply failed = VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
-            apply(message.event(), stopped -> message.reply().accept(failed));
-            return;
-        }
-        apply(message.event(), message.reply());
+        // The request completes a graceful shutdown, whose client has not seen the failure yet.
+        boolean reportsFailure = event instanceof VmEvent.StopRequested && lostLastSave();
+        VmReply failed = failure();
+        apply(event, reportsFailure ? stopped -> reply.accept(failed) : reply);
+    }
+
+    private VmReply failure() {
+        return VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
     }
 
     private boolean lostLastSave() {
         return state == VmState.FAILED && record.reasonCode() == ReasonCode.SAVE_FAILED;
     }
 
-    void onRunAs(RunAs m) {
-        boolean same = m.isMet(record.spec());
+    /** Adds a caller that waits for the start in progress. */
+    void joinStart(Consumer<VmReply> reply) {
+        waiting = waiting.andThen(reply);
+    }
+
+    /** Starts the VM with the requested spec, after stopping it if necessary. */
+    void restart(SpecRequest request, Consumer<VmReply> reply) {
         if (state.rests()) {
-            startAs(m);
+            record = starts.changeSpec(record, request.spec(), request.freshDisks());
+            apply(new VmEvent.StartRequested(), reply);
             return;
         }
-        if (same && (state == VmState.RUNNING || state == VmState.OUTGOING || state.isSuspended())) {
-            m.reply().accept(VmReply.done(record.name()));
-        } else if (same && state == VmState.STARTING) {
-            waiting = waiting.andThen(m.reply());
-        } else if (state == VmState.RUNNING
-                || state.isSuspended()
-                || (pendingChange == null
-                        && (state == VmState.STOPPING
-                                || (state == VmState.STARTING && restarts.startedAutomatically())))) {
-            pendingChange = m;
-            if (state == VmState.RUNNING || state.isSuspended()) {
-                stopForRestart();
-            }
-        } else {
-            m.refuse("cannot be changed while it is " + state.label());
-        }
-    }
-
-    private void stopForRestart() {
+        restart = new Restart(request, reply);
         record = record.withStopCause(StopCause.RECONFIGURATION);
-        apply(pendingChange.stopEvent(record.spec()), reply -> {});
+        apply(
+                request.stopsGracefully(record.spec()) ? new VmEvent.EndRequested() : new VmEvent.StopRequested(),
+                stopped -> {});
     }
 
-    /** Starts the stopped VM with the requested spec. */
-    private void startAs(RunAs m) {
-        record = starts.changeSpec(record, m.spec(), m.freshDisks());
-        apply(new VmEvent.StartRequested(), m.reply());
+    /** Lets a restart end with its stop. Returns false if its start has begun. */
+    boolean cancelRestart() {
+        boolean pending = restart != null;
+        restart = null;
+        return pending;
     }
 
-    void onReplaceRecord(ReplaceRecord message) {
-        record = message.record()
-                .in(message.record().state(), record.reason(), record.reasonCode())
+    /** Replaces the VM's record, and so its epoch, after a migration was completed or aborted. */
+    void replaceRecord(VmRecord next) {
+        record = next.in(next.state(), record.reason(), record.reasonCode())
                 .withRestartState(record.stoppedIn(), record.restarts())
                 .withStopCause(record.stopCause());
         publish();
     }
 
-    void onReconfigured(VmCommand.Reconfigured m) {
-        if (!record.spec().isSameVm(m.spec()) || (m.running() ? state != VmState.RUNNING : !state.rests())) {
-            m.reply().accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, "the VM is " + state.label()));
+    /** Records the spec that a step of a change has given a running or a stopped VM. */
+    void reconfigured(ResolvedSpec spec, boolean running, Consumer<VmReply> reply) {
+        if (!record.spec().isSameVm(spec) || (running ? state != VmState.RUNNING : !state.rests())) {
+            reply.accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, "the VM is " + state.label()));
             return;
         }
-
-        record = record.withSpec(m.spec());
+        record = record.withSpec(spec);
         publish();
-        writer.save(record, () -> m.reply().accept(VmReply.done(record.name())));
+        writer.save(record, () -> reply.accept(VmReply.done(record.name())));
     }
 
     /** Applies the event when the stage completes. If the stage fails, the VM fails instead. */
@@ -332,39 +348,24 @@ final class VmTransitions {
             record = restarts.starting(record.withExitCode(null), start.byItself());
             record = starts.newRun(record);
             machine.newRun();
-            deferred = false;
             life++;
         }
         publish();
         enter(event, wasSleeping, reply);
-        if (removed && state != VmState.STARTING) {
-            removed = false;
-            apply(new VmEvent.RemoveRequested(), ignored -> {});
-            return;
+        if (restart != null && state.rests()) {
+            Restart then = restart;
+            restart = null;
+            if (!lostLastSave() || then.request().replacesRegions()) {
+                restart(then.request(), then.reply());
+                return;
+            }
+            then.reply().accept(failure());
         }
-        if (pendingChange != null && state == VmState.RUNNING) {
-            stopForRestart();
-            return;
+        if (reboots()) {
+            owner.reboot();
+        } else {
+            scheduleRestart();
         }
-        if (pendingChange != null && lostLastSave() && !pendingChange.replacesRegions()) {
-            pendingChange.reply().accept(VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason()));
-            pendingChange = null;
-        }
-        if (pendingChange != null && state.rests()) {
-            RunAs then = pendingChange;
-            pendingChange = null;
-            startAs(then);
-            return;
-        }
-        if (state.rests() && restarts.reboots(record)) {
-            apply(new VmEvent.StartRequested(true), ignored -> {});
-            return;
-        }
-        if (event instanceof VmEvent.Started && record.stoppedIn() != null) {
-            apply(new VmEvent.StopRequested(), ignored -> {});
-            return;
-        }
-        scheduleRestart();
     }
 
     /** Performs the entry actions of the new state. */
@@ -419,13 +420,13 @@ final class VmTransitions {
                 Consumer<VmReply> asked = takeWaiting();
                 VmReply failed = event instanceof VmEvent.StartFailed start
                         ? VmReply.notStarted(record.name(), start, life == 0)
-                        : VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
+                        : failure();
                 writer.save(record, () -> asked.accept(failed));
             }
             case OUTGOING, INCOMING -> reply.accept(VmReply.done(record.name()));
             case GONE -> {
                 waiting = waiting.andThen(reply); // A stop request may already be waiting.
-                CompletionStage<Void> ended = machine.remove();
+                CompletionStage<Void> ended = machine.remove().thenCombine(owner.endOperations(), (gone, over) -> null);
                 context.pipeToSelf(
                         ended.<Void, Void>thenCombine(writer.idle(), (done, saved) -> null)
                                 .thenCompose(done -> host.delete(record.name())),
@@ -443,14 +444,13 @@ final class VmTransitions {
     }
 
     void onStartDeferred(VmCommand.StartDeferred m) {
-        deferred = true;
         record = record.in(state, m.why());
         publish();
         context.scheduleOnce(RESTART_RETRY, context.getSelf(), new VmCommand.RetryStart());
     }
 
     void retryStart() {
-        if (removed || record.stoppedIn() != null) {
+        if (owner.isStartCancelled()) {
             apply(new VmEvent.StartFailed("stopped while " + record.reason()), reply -> {});
             return;
         }
@@ -472,7 +472,7 @@ final class VmTransitions {
             return;
         }
         ResolvedSpec spec = record.spec();
-        if (removed || (spec.linux() == null && spec.boot().kernel() == null)) {
+        if (owner.isStartCancelled() || (spec.linux() == null && spec.boot().kernel() == null)) {
             apply(new VmEvent.StartFailed(m.why()), reply -> {});
             return;
         }
@@ -497,9 +497,13 @@ final class VmTransitions {
     }
 
     private void publish() {
+        owner.changed();
+    }
+
+    /** @param operation see {@link VmView#operation} */
+    VmView view(String operation) {
         String hypervisor =
                 machine.current() == null && state != VmState.SLEEPING ? "" : host.hypervisor(record.spec());
-        parent.tell(
-                new HostActor.VmChanged(restarts.view(record, state, sinceMs, machine.current(), hypervisor), record));
+        return restarts.view(record, state, sinceMs, machine.current(), hypervisor, operation);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Arrays;
 
 /**
@@ -16,6 +17,7 @@ import java.util.Arrays;
  * @param restarts the number of consecutive automatic restarts
  * @param id the VM's id; null if it has none, or an older node reports it
  * @param reasonCode the code of {@code reason}
+ * @param operation what is being done to the VM, such as "migrating to node-2, 40%"; null if nothing is
  */
 public record VmView(
         String name,
@@ -31,7 +33,8 @@ public record VmView(
         boolean toRun,
         int restarts,
         String id,
-        ReasonCode reasonCode) {
+        ReasonCode reasonCode,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String operation) {
     public VmView {
         // An older node omits these fields.
         guest = guest == null ? GuestView.NONE : guest;
@@ -67,6 +70,7 @@ public record VmView(
                 toRun,
                 restarts,
                 null,
+                null,
                 null);
     }
 
@@ -101,7 +105,8 @@ public record VmView(
                 record.stoppedIn() == null,
                 record.restarts(),
                 record.spec().id(),
-                record.reasonCode());
+                record.reasonCode(),
+                null);
     }
 
     /** Returns whether the VM is in one of these states. */
@@ -137,6 +142,7 @@ public record VmView(
                 toRun,
                 restarts,
                 id,
-                reasonCode);
+                reasonCode,
+                operation);
     }
 }

@@ -53,7 +53,7 @@ record VolumeHook(HostServices host) implements VmHook {
                 .filter(replicas -> !start.source().continuesGuest())
                 .map(replicas -> replicas.prepare(vm.spec(), vm.epoch()))
                 .orElse(CompletableFuture.completedStage(null))
-                .thenCompose(synced -> host.blocking.get(() -> host.disks.hold(vm.name(), mounts(vm))))
+                .thenCompose(synced -> host.blocking.get(() -> host.disks.hold(mounts(vm))))
                 .thenCompose(hold -> CompletableFuture.completedStage(start)
                         .thenCompose(next)
                         .whenComplete((machine, failure) -> hold.close()));
@@ -61,7 +61,7 @@ record VolumeHook(HostServices host) implements VmHook {
 
     @Override
     public void sleep(Suspension suspension, Step next) throws IOException {
-        host.disks.holding(suspension.vm().name(), mounts(suspension.vm()), next);
+        host.disks.holding(mounts(suspension.vm()), next);
     }
 
     @Override

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
@@ -15,27 +16,37 @@ import java.util.stream.Stream;
 
 /**
  * Locks the volumes of this host. At any time a volume is used by one VM that writes, by any number of VMs that read,
- * or by one volume operation. Confined to the thread of {@link HostActor}.
+ * or by one volume operation. Thread-safe.
  */
 final class VolumeLocks {
     private final VmHost host;
     private final BaseSaver bases;
-    private final Map<String, HostActor.HostedVm> vms;
-
-    /** The volumes with an operation in progress. The thread that finishes the operation removes the entry. */
+    private final Map<String, VolumeUse> vms = new TreeMap<>();
+    /** The volumes with an operation in progress. */
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
-
-    /** The volumes that running VMs will have after the changes in progress, by VM. */
+    /** The volumes that VMs will have after the operations in progress, by VM. */
     private final Map<String, VolumeUse> reserved = new HashMap<>();
 
-    VolumeLocks(VmHost host, BaseSaver bases, Map<String, HostActor.HostedVm> vms) {
+    VolumeLocks(VmHost host, BaseSaver bases) {
         this.host = host;
         this.bases = bases;
-        this.vms = vms;
+    }
+
+    synchronized void update(String vm, VmState state, List<VolumeMount> mounts) {
+        if (mounts.isEmpty()) {
+            vms.remove(vm);
+        } else {
+            vms.put(vm, new VolumeUse(vm, state.label(), mounts));
+        }
+    }
+
+    synchronized void forget(String vm) {
+        vms.remove(vm);
+        reserved.remove(vm);
     }
 
     /** Returns a message on why the VM cannot use these volumes now, or an empty string if it can. */
-    String conflict(String vm, List<VolumeMount> wanted) {
+    synchronized String conflict(String vm, List<VolumeMount> wanted) {
         return wanted.stream()
                 .map(VolumeMount::name)
                 .filter(busy::contains)
@@ -48,27 +59,25 @@ final class VolumeLocks {
         return "volume " + volume + " is being copied or changed. Try again when that has finished";
     }
 
-    void reserve(String vm, List<VolumeMount> wanted) {
-        reserved.put(vm, new VolumeUse(vm, VmState.RUNNING.label(), wanted));
+    /** Locks the volumes for a VM until {@link #unreserve}, or returns the {@link #conflict}. */
+    synchronized String reserve(String vm, List<VolumeMount> wanted) {
+        String conflict = conflict(vm, wanted);
+        if (conflict.isEmpty()) {
+            reserved.put(vm, new VolumeUse(vm, VmState.RUNNING.label(), wanted));
+        }
+        return conflict;
     }
 
-    void unreserve(String vm) {
+    synchronized void unreserve(String vm) {
         reserved.remove(vm);
     }
 
     private List<VolumeUse> uses() {
-        return Stream.concat(
-                        reserved.values().stream(),
-                        vms.values().stream()
-                                .map(kept -> new VolumeUse(
-                                        kept.record().name(),
-                                        kept.view().state(),
-                                        kept.record().spec().extras().volumes())))
-                .toList();
+        return Stream.concat(reserved.values().stream(), vms.values().stream()).toList();
     }
 
     /** Deletes a volume, unless a VM has it. */
-    void delete(String volume, Consumer<VmReply> reply) {
+    synchronized void delete(String volume, Consumer<VmReply> reply) {
         List<String> users = VolumeUse.users(volume, uses());
         if (users.isEmpty()) {
             exclusively(volume, () -> host.deleteVolume(volume), (how, nothing) -> reply.accept(how));
@@ -81,7 +90,7 @@ final class VolumeLocks {
     }
 
     /** Performs a volume operation, unless a running VM conflicts with it. */
-    void perform(VolumeOrder order) {
+    synchronized void perform(VolumeOrder order) {
         String volume = order.volume();
         String reader = user(volume, false);
         String other = order.verb() == VolumeOrder.Verb.KEEP ? user(volume, true) : reader;

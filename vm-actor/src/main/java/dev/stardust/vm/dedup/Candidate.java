@@ -3,8 +3,6 @@ package dev.stardust.vm.dedup;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.start.HostDisks;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -57,7 +55,7 @@ record Candidate(ResolvedSpec vm, int index, boolean enabled) {
         return found;
     }
 
-    private Optional<VolumeMount> volume() {
+    Optional<VolumeMount> volume() {
         int own = vm.disks().size();
         return index < own
                 ? Optional.empty()
@@ -66,11 +64,6 @@ record Candidate(ResolvedSpec vm, int index, boolean enabled) {
 
     String serial() {
         return volume().map(VolumeMount::serial).orElseGet(() -> Shape.disk(index));
-    }
-
-    Path directory(HostDisks disks) {
-        return volume().map(mount -> disks.volumes().folder(mount.name()))
-                .orElseGet(() -> disks.directories().of(vm.name()));
     }
 
     /** Returns a name that is unique on the host. */

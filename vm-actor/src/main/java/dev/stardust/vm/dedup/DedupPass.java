@@ -14,7 +14,7 @@ import dev.stardust.chunk.volume.Headroom;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.OverlaySealer;
 import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.volume.DiskHolds;
+import dev.stardust.vm.volume.DiskTask;
 import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -31,14 +31,14 @@ final class DedupPass implements ChunkSink {
     private final ChunkNode chunks;
     private final long maxBytes;
     private final HostDisks disks;
-    private final DiskHolds.Task task;
+    private final DiskTask task;
     private final Pace pace;
     private final BooleanSupplier enabled;
     private final File device;
     private final long leastFreeBytes;
     private final AtomicLong garbageBytes = new AtomicLong();
 
-    DedupPass(ChunkNode chunks, HostDisks disks, DiskHolds.Task task, long bytesPerSecond, BooleanSupplier enabled) {
+    DedupPass(ChunkNode chunks, HostDisks disks, DiskTask task, long bytesPerSecond, BooleanSupplier enabled) {
         this.enabled = enabled;
         this.chunks = chunks;
         this.disks = disks;

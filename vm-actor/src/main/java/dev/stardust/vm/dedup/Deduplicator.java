@@ -4,8 +4,9 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.OverlayFiles;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.Catalog;
@@ -14,7 +15,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.volume.DiskHolds;
+import dev.stardust.vm.volume.DiskTask;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -27,7 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -55,7 +55,7 @@ public final class Deduplicator implements AutoCloseable {
     private final HostDisks disks;
     private final HostedVms vms;
     private final GarbageBudget garbage;
-    private final ScheduledExecutorService thread = Daemons.one("dedup");
+    private final Lane lane = Background.shared().lane("dedup");
 
     /** By disk label. */
     private final Map<String, Observation> observed = new HashMap<>();
@@ -82,7 +82,7 @@ public final class Deduplicator implements AutoCloseable {
         }
     }
 
-    /** Starts the background thread. Only Linux can free the space of deduplicated blocks. */
+    /** Starts the background work. Only Linux can free the space of deduplicated blocks. */
     public Deduplicator(Catalog catalog, ChunkNode chunks, HostDisks disks, HostedVms vms) {
         this.catalog = catalog;
         this.chunks = chunks;
@@ -94,7 +94,7 @@ public final class Deduplicator implements AutoCloseable {
                 this::requestCollection,
                 chunks.store().mover().homePath().toFile().getTotalSpace() / GARBAGE_DIVISOR);
         if (HostSystem.IS_LINUX) {
-            Daemons.every(thread, TICK_MS, "deduplicating disks", this::scanIfDue);
+            lane.every(TICK_MS, "deduplicating disks", this::scanIfDue);
         }
     }
 
@@ -113,7 +113,7 @@ public final class Deduplicator implements AutoCloseable {
     /** During an upgrade, garbage collection does not run. */
     private boolean isOn() {
         Picture picture = catalog.now();
-        return !thread.isShutdown()
+        return !lane.isShutdown()
                 && ClusterSetting.DEDUP.isOn(picture)
                 && picture.allHaveLevel(HostEntry.STORAGE_LEVEL);
     }
@@ -146,7 +146,9 @@ public final class Deduplicator implements AutoCloseable {
     /** Returns whether the disk may have another batch. */
     private boolean visit(Candidate disk) {
         Observation seen = observed.computeIfAbsent(disk.label(), label -> new Observation());
-        try (DiskHolds.Task task = disks.holds().start(disk.directory(disks))) {
+        try (DiskTask task = new DiskTask()) {
+            vms.admit(disk.vm().name(), task);
+            disk.volume().ifPresent(mount -> disks.volumes().holds().admit(mount.name(), task));
 
             try {
                 boolean more = deduplicate(disk, seen, task);
@@ -170,7 +172,7 @@ public final class Deduplicator implements AutoCloseable {
         seen.failing |= !expected;
     }
 
-    private boolean deduplicate(Candidate disk, Observation seen, DiskHolds.Task task) throws IOException {
+    private boolean deduplicate(Candidate disk, Observation seen, DiskTask task) throws IOException {
         DiskLayers files = task.step(() -> disks.layers(disk.vm(), disk.index(), 0));
         if (!disk.enabled() && OverlayFiles.active(files).isEmpty()) {
             return false;
@@ -198,7 +200,7 @@ public final class Deduplicator implements AutoCloseable {
         }
     }
 
-    private DiskOwner open(DiskLayers files, DiskHolds.Task task) throws IOException {
+    private DiskOwner open(DiskLayers files, DiskTask task) throws IOException {
         MachineDisk disk =
                 task.open(() -> MachineDisk.open(files, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.WRITE));
         return new DiskOwner.Node(disk.deduplication());
@@ -207,7 +209,7 @@ public final class Deduplicator implements AutoCloseable {
     @Override
     public void close() {
 
-        thread.shutdown(); // Cancels the running pass.
-        Daemons.finish(thread, "deduplication");
+        lane.shutdown(); // Cancels the running pass.
+        lane.finish();
     }
 }

@@ -2,7 +2,6 @@ package dev.stardust.vm.snapshot;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.PersistentMemories;
-import dev.stardust.vm.worker.RemoteMachine;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -15,9 +14,6 @@ import java.util.concurrent.CompletionStage;
 public interface SnapshotHost {
     /** Returns the spec with the network addresses and the hypervisor that this host assigned. */
     ResolvedSpec assigned(ResolvedSpec vm);
-
-    /** Returns whether the machine is the source of a migration. */
-    boolean isMigrating(RemoteMachine machine);
 
     /** Completes when the VM's whole memory is on this host. */
     CompletionStage<Void> memoryComplete(ResolvedSpec vm);

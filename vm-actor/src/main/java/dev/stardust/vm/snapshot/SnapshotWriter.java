@@ -56,10 +56,10 @@ final class SnapshotWriter {
     }
 
     /**
-     * Stores the disks of a stopped VM. All are frozen before the first is read, because the VM may be started at any
-     * time.
+     * Stores the disks of a stopped VM. All are frozen before the first is read, because the VM may be started as soon as
+     * {@code captured} has run.
      */
-    Snapshot writeStopped(ResolvedSpec vm, Keeping options) throws IOException {
+    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Runnable captured) throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(options.level()));
         List<Integer> layers = new ArrayList<>();
         for (ResolvedSpec.Disk disk : vm.disks()) {
@@ -71,6 +71,7 @@ final class SnapshotWriter {
         StoredSave regions = vm.extras().persistentMemory() == null
                 ? null
                 : host.persistentMemories().orElseThrow().storeStopped(vm, sink);
+        captured.run();
         List<ResolvedSpec.Disk> saved = new ArrayList<>();
         for (ResolvedSpec.Disk disk : vm.disks()) {
             String now = sealAndRebase(vm, saved.size(), layers, sink);

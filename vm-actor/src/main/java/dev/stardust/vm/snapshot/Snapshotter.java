@@ -1,9 +1,8 @@
 package dev.stardust.vm.snapshot;
 
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
@@ -14,6 +13,7 @@ import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.VmDirectories;
+import dev.stardust.vm.volume.VolumeHolds;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
@@ -35,7 +35,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Saves VMs to the cluster's chunk store. While the guest is paused, its worker writes out the RAM and
- * freezes the disks. Both are turned into chunks after the guest has resumed. Snapshots of one VM run one at a time.
+ * freezes the disks. Both are turned into chunks after the guest has resumed. The caller starts a VM's next
+ * snapshot only when the previous one has {@link #finished}.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -51,12 +52,34 @@ public final class Snapshotter {
     private final VmDirectories directories;
     private final Executor blocking;
     private final FrozenDisks disks;
-    private final SnapshotQueue queue;
+    private final HostDisks hostDisks;
     private final SnapshotTrigger trigger;
     private final SnapshotWriter writer;
 
-    /** By VM name: completes when the guest, which is paused or about to be, has resumed. */
-    private final Map<String, CompletableFuture<Void>> paused = new ConcurrentHashMap<>();
+    private final Map<String, Run> runs = new ConcurrentHashMap<>();
+
+    /** One snapshot in progress. It keeps garbage collection away from its chunks, and deduplication from its volumes. */
+    private final class Run {
+        private final CompletableFuture<Void> captured = new CompletableFuture<>();
+        private final CompletableFuture<Void> finished = new CompletableFuture<>();
+        private final WriterLease lease = chunks.store().lease();
+        private final CompletableFuture<VolumeHolds.Hold> held;
+        private final String vm;
+
+        Run(ResolvedSpec spec) {
+            vm = spec.name();
+            held = CompletableFuture.supplyAsync(
+                    () -> hostDisks.hold(spec.extras().volumes()), blocking);
+        }
+
+        void finish() {
+            var unused = held.thenAccept(VolumeHolds.Hold::close);
+            lease.close();
+            runs.remove(vm, this);
+            captured.complete(null);
+            finished.complete(null);
+        }
+    }
 
     /** Creates a snapshotter for the node with the data directory {@code data}. */
     public Snapshotter(Path data, ChunkNode chunks, SnapshotHost host, HostDisks hostDisks, Executor blocking) {
@@ -66,25 +89,26 @@ public final class Snapshotter {
         this.directories = hostDisks.directories();
         this.blocking = blocking;
         this.disks = new FrozenDisks(hostDisks, chunks, blocking);
-        this.queue = new SnapshotQueue(chunks, hostDisks, blocking);
+        this.hostDisks = hostDisks;
         this.trigger = new SnapshotTrigger(host, blocking);
         this.writer = new SnapshotWriter(chunks, host, hostDisks, disks);
     }
 
     /** Snapshots a running VM, or the disks of a paused one. */
     public CompletionStage<Snapshot> save(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
-        SnapshotQueue.Turn turn = queue.enqueue(vm);
+        Run run = begin(vm);
         String id = options.parent() == null ? null : UUID.randomUUID().toString();
         CompletableFuture<Optional<ParentMemory>> parent = loadParent(vm, options);
-        CompletionStage<Export> export = turn.await()
-                .thenCompose(first -> trigger.await(vm.name(), machine, hooks))
+        CompletionStage<Export> export = run.held
+                .thenCompose(held -> trigger.await(vm.name(), machine, hooks))
                 .thenCompose(ready -> host.memoryComplete(vm))
                 .thenCompose(complete -> FrozenDisks.prepare(machine))
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
                 .thenCompose(flushed -> parent)
                 .thenCompose(loaded ->
-                        capture(vm, machine, hooks, options, precopyArguments(folder(vm, machine), id, loaded)));
+                        capture(vm, machine, hooks, options, precopyArguments(folder(vm, machine), id, loaded)))
+                .whenComplete((files, failure) -> run.captured.complete(null));
         CompletionStage<Snapshot> saved = export.thenCompose(files ->
                         files.layers() == null ? CompletableFuture.completedStage(files) : flushed(machine, files))
                 .thenApplyAsync(files -> store(vm, files, options, parent.join()), blocking)
@@ -95,15 +119,19 @@ public final class Snapshotter {
                 .thenCompose(stage -> stage)
                 .whenCompleteAsync(
                         (all, failure) -> {
-                            if (turn.isFirst()) {
-                                delete(folder(vm, machine));
-                            }
+                            delete(folder(vm, machine));
                             export.thenAccept(files ->
                                     List.of(files.folder(), files.links()).forEach(Snapshotter::delete));
-                            turn.release();
+                            run.finish();
                         },
                         blocking);
         return saved;
+    }
+
+    private Run begin(ResolvedSpec vm) {
+        Run run = new Run(vm);
+        runs.put(vm.name(), run);
+        return run;
     }
 
     private CompletableFuture<Optional<ParentMemory>> loadParent(ResolvedSpec vm, Keeping options) {
@@ -142,41 +170,33 @@ public final class Snapshotter {
         }
     }
 
-    /** Returns whether a snapshot of the VM is running or waiting. */
     public boolean isBusy(String vm) {
-        return queue.isBusy(vm);
+        return runs.containsKey(vm);
     }
 
-    /** Completes when no snapshot holds the VM paused. */
-    public CompletionStage<Void> resumed(String vm) {
-        return paused.getOrDefault(vm, CompletableFuture.completedFuture(null));
+    /** Completes when the VM's snapshot in progress, if any, has resumed the guest and frozen the disks, or has failed. */
+    public CompletionStage<Void> captured(String vm) {
+        Run run = runs.get(vm);
+        return run == null ? CompletableFuture.completedStage(null) : run.captured;
     }
 
-    /**
-     * A snapshot and a migration both pause the guest, and one would resume it during the other's pause. So they
-     * exclude each other.
-     */
+    /** Completes when the VM's snapshot in progress, if any, has released its disks. */
+    public CompletionStage<Void> finished(String vm) {
+        Run run = runs.get(vm);
+        return run == null ? CompletableFuture.completedStage(null) : run.finished;
+    }
+
     private CompletionStage<Export> capture(
             ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options, Map<String, String> precopy) {
-        CompletableFuture<Void> resumed = new CompletableFuture<>();
-        paused.put(vm.name(), resumed);
-        CompletionStage<Export> export = host.isMigrating(machine)
-                ? CompletableFuture.failedStage(new ClusterException(
-                        ErrorCode.CONFLICT,
-                        "VM " + vm.name() + " is migrating. Try again when the migration has finished"))
-                : precopy(vm, machine, options, precopy)
-                        .thenCompose(done -> hooks.beforePause().get())
-                        .thenCompose(done -> export(vm, machine, hooks, options))
-                        .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
-                        .handle((exported, failure) -> releaseExport(machine)
-                                .thenCompose(done -> failure == null
-                                        ? CompletableFuture.completedStage(exported)
-                                        : CompletableFuture.<Export>failedStage(failure)))
-                        .thenCompose(stage -> stage);
-        return export.whenComplete((done, failure) -> {
-                    paused.remove(vm.name(), resumed);
-                    resumed.complete(null);
-                })
+        return precopy(vm, machine, options, precopy)
+                .thenCompose(done -> hooks.beforePause().get())
+                .thenCompose(done -> export(vm, machine, hooks, options))
+                .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
+                .handle((exported, failure) -> releaseExport(machine)
+                        .thenCompose(done -> failure == null
+                                ? CompletableFuture.completedStage(exported)
+                                : CompletableFuture.<Export>failedStage(failure)))
+                .thenCompose(stage -> stage)
                 .whenComplete((done, failure) -> hooks.detached().run());
     }
 
@@ -233,12 +253,13 @@ public final class Snapshotter {
                 .thenCompose(stage -> stage);
     }
 
-    /** Snapshots the disks of a stopped or sleeping VM. The VM may be started in the meantime. */
+    /** Snapshots the disks of a stopped or sleeping VM. The VM may be started once they are {@link #captured}. */
     public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, Keeping options) {
-        SnapshotQueue.Turn turn = queue.enqueue(vm);
-        return turn.await()
-                .thenCompose(first -> new BlockingTasks(blocking).get(() -> writer.writeStopped(vm, options)))
-                .whenComplete((done, failure) -> turn.release());
+        Run run = begin(vm);
+        return run.held
+                .thenCompose(held -> new BlockingTasks(blocking)
+                        .get(() -> writer.writeStopped(vm, options, () -> run.captured.complete(null))))
+                .whenComplete((done, failure) -> run.finish());
     }
 
     /**

@@ -21,8 +21,8 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.volume.DiskHolds;
 import dev.stardust.vm.volume.HostVolumes;
+import dev.stardust.vm.volume.VolumeHolds;
 import dev.stardust.vm.worker.DiskFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -88,21 +88,14 @@ public final class HostDisks {
         return volumes;
     }
 
-    /** Returns the holds that keep background work away from disks. */
-    public DiskHolds holds() {
-        return volumes.holds();
+    /** Holds the volumes of a VM; see {@link VolumeHolds#hold}. */
+    public VolumeHolds.Hold hold(List<VolumeMount> mounts) {
+        return volumes.holds().hold(mounts.stream().map(VolumeMount::name).toList());
     }
 
-    /** Holds the disks and volumes of a VM; see {@link DiskHolds#hold}. */
-    public DiskHolds.Hold hold(String vm, List<VolumeMount> mounts) {
-        List<Path> held = new ArrayList<>(List.of(directories.of(vm)));
-        mounts.forEach(mount -> held.add(volumes.folder(mount.name())));
-        return holds().hold(held);
-    }
-
-    /** Runs a step while the disks and volumes of a VM are held. */
-    public void holding(String vm, List<VolumeMount> mounts, BlockingTasks.Step step) throws IOException {
-        DiskHolds.Hold hold = hold(vm, mounts);
+    /** Runs a step while the volumes of a VM are held. */
+    public void holding(List<VolumeMount> mounts, BlockingTasks.Step step) throws IOException {
+        VolumeHolds.Hold hold = hold(mounts);
         try (hold) {
             step.run();
         }

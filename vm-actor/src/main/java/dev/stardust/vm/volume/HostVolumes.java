@@ -73,7 +73,7 @@ public final class HostVolumes {
     private final ChunkStore store;
     private final ChunkTier chunks;
     private final DiskArrivals arrivals;
-    private final DiskHolds holds = new DiskHolds();
+    private final VolumeHolds holds = new VolumeHolds();
     private volatile VolumeIds ids = new VolumeIds(Optional::empty);
 
     /**
@@ -129,13 +129,13 @@ public final class HostVolumes {
         return folder.resolve(volume);
     }
 
-    /** Returns the holds on this host's volumes and VM directories. */
-    public DiskHolds holds() {
+    /** Returns the holds on this host's volumes. */
+    public VolumeHolds holds() {
         return holds;
     }
 
-    DiskHolds.Hold hold(String volume) {
-        return holds.hold(List.of(folder(volume)));
+    VolumeHolds.Hold hold(String volume) {
+        return holds.hold(List.of(volume));
     }
 
     /** Locks a volume against conflicting machines until the returned file is closed. Creates a missing volume. */
@@ -220,7 +220,7 @@ public final class HostVolumes {
             return;
         }
         Path aside = folder.resolve(LEFTOVER + volume + "-" + System.currentTimeMillis());
-        DiskHolds.Hold hold = hold(volume);
+        VolumeHolds.Hold hold = hold(volume);
         try (hold) {
             release(files);
             Files.move(files, aside, StandardCopyOption.ATOMIC_MOVE);
@@ -280,7 +280,7 @@ public final class HostVolumes {
     }
 
     private void putInPlace(String volume, Path made, Path files) throws IOException {
-        DiskHolds.Hold hold = hold(volume);
+        VolumeHolds.Hold hold = hold(volume);
         try (hold) {
             replace(volume, made, files);
         }
@@ -409,7 +409,7 @@ public final class HostVolumes {
 
     /** Deletes a volume. Does nothing if it does not exist. */
     public synchronized void delete(String name) throws IOException {
-        DiskHolds.Hold hold = hold(name);
+        VolumeHolds.Hold hold = hold(name);
         try (hold) {
             release(folder.resolve(name));
             discard(folder.resolve(name), name);

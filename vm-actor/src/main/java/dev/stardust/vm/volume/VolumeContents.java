@@ -49,7 +49,7 @@ public final class VolumeContents {
     }
 
     private String rewrite(VolumeMount volume, boolean keepsContent) throws IOException {
-        DiskHolds.Hold hold = volumes.hold(volume.name());
+        VolumeHolds.Hold hold = volumes.hold(volume.name());
         try (hold) {
             return rewriteHeld(volume, keepsContent);
         }

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -15,6 +16,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.List;
@@ -24,6 +26,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
@@ -37,6 +41,7 @@ class VmActorTest {
             "vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
 
     private final ActorTestKit kit = ActorTestKit.create();
+    private final SlowSaver saver = new SlowSaver();
 
     @AfterEach
     void end() {
@@ -50,9 +55,11 @@ class VmActorTest {
         final BlockingQueue<CompletableFuture<Void>> deletes = new LinkedBlockingQueue<>();
         final BlockingQueue<Boolean> unmade = new LinkedBlockingQueue<>();
         String panic;
+        volatile VmRecord saved;
 
         @Override
         public CompletionStage<Void> save(VmRecord record) {
+            saved = record;
             return asked(saves);
         }
 
@@ -90,7 +97,7 @@ class VmActorTest {
 
         @Override
         public CompletionStage<Optional<VmRecord>> find(String vm) {
-            throw new UnsupportedOperationException();
+            return CompletableFuture.completedStage(Optional.ofNullable(saved));
         }
 
         @Override
@@ -132,7 +139,7 @@ class VmActorTest {
         ActorRef<HostActor.Command> parent =
                 kit.createTestProbe(HostActor.Command.class).ref();
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent, record, started::add));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(services(host), parent, record, started::add));
         take(host.saves).complete(null);
         host.boot.completeExceptionally(new IllegalStateException("no memory"));
         CompletableFuture<Void> ofTheEnd = take(host.saves);
@@ -155,16 +162,16 @@ class VmActorTest {
         BlockingQueue<VmReply> answers = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STOPPED, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(host, parent.ref(), record, VmState.STOPPED, null));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(services(host), parent.ref(), record, VmState.STOPPED, null));
         ResolvedSpec other = SPEC.on(Hypervisor.QEMU);
-        vm.tell(new VmCommand.RunAs(other, true, false, answers::add));
+        vm.tell(lifecycle(it -> it.runAs(new SpecRequest(other, true, false), answers::add)));
         take(host.saves).complete(null);
         assertTrue(take(host.unmade), "its disks are to be fresh");
         host.boot.complete(null);
         assertEquals(VmReply.done("vm"), take(answers));
         take(host.saves).complete(null);
 
-        vm.tell(new VmCommand.RunAs(other, false, false, answers::add));
+        vm.tell(lifecycle(it -> it.runAs(new SpecRequest(other, false, false), answers::add)));
         assertEquals(VmReply.done("vm"), take(answers));
         assertNothing(host.saves);
     }
@@ -175,7 +182,7 @@ class VmActorTest {
         BlockingQueue<VmReply> answers = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STOPPED, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(host, parent.ref(), record, VmState.STOPPED, null));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(services(host), parent.ref(), record, VmState.STOPPED, null));
         vm.tell(new VmCommand.Apply(new VmEvent.StartRequested(), answers::add));
         take(host.saves).complete(null);
         host.boot.completeExceptionally(new ClusterException(ErrorCode.CONFLICT, "cannot publish port 80"));
@@ -196,7 +203,7 @@ class VmActorTest {
         BlockingQueue<VmReply> started = new LinkedBlockingQueue<>();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent.ref(), record, started::add));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(services(host), parent.ref(), record, started::add));
         take(host.saves).complete(null);
         vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "guest asked for a reset", EndCause.RESET));
         assertNothing(started);
@@ -215,7 +222,7 @@ class VmActorTest {
         SlowHost host = new SlowHost();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent.ref(), record, reply -> {}));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(services(host), parent.ref(), record, reply -> {}));
         take(host.saves).complete(null);
         host.boot.complete(null);
         parent.expectMessageClass(HostActor.VmChanged.class);
@@ -241,7 +248,8 @@ class VmActorTest {
     void reportsWaitReasonAlsoDuringMigration() throws InterruptedException {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.RUNNING, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, VmState.RUNNING, null));
+        ActorRef<VmCommand> vm =
+                kit.spawn(VmActor.resume(services(new SlowHost()), parent.ref(), record, VmState.RUNNING, null));
         VmView before = parent.expectMessageClass(HostActor.VmChanged.class).view();
 
         vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, "waiting for disk space", EndCause.OTHER));
@@ -263,14 +271,14 @@ class VmActorTest {
     void failedShutdownRequestIsWithdrawnUnlessAnotherSucceeded() {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""));
-        vm.tell(new VmCommand.ShutdownRequested(0, StopCause.requestedBy("ann")));
+        vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRequested(0, StopCause.requestedBy("ann"))));
         assertFalse(nextView(parent).toRun());
-        vm.tell(new VmCommand.ShutDownRefused());
+        vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRefused()));
         assertTrue(nextView(parent).toRun());
 
-        vm.tell(new VmCommand.ShutdownRequested(0, StopCause.requestedBy("bob")));
-        vm.tell(new VmCommand.ShutdownRequested(0, StopCause.requestedBy("eve")));
-        vm.tell(new VmCommand.ShutDownRefused());
+        vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRequested(0, StopCause.requestedBy("bob"))));
+        vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRequested(0, StopCause.requestedBy("eve"))));
+        vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRefused()));
         vm.tell(new VmCommand.Apply(new VmEvent.GuestEnded("guest powered off"), reply -> {}));
         parent.receiveSeveralMessages(2);
         assertEquals("requested by bob; guest powered off", nextView(parent).reason());
@@ -280,12 +288,13 @@ class VmActorTest {
     void stopKeepsEarlierFailureReason() {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.FAILED, "its worker died"));
-        vm.tell(new VmCommand.Apply(new VmEvent.StopRequested(), StopCause.requestedBy("ann"), reply -> {}));
+        vm.tell(lifecycle(it -> it.stop(false, StopCause.requestedBy("ann"), reply -> {})));
         assertEquals("its worker died", nextView(parent).reason());
     }
 
     private ActorRef<VmCommand> resumed(TestProbe<HostActor.Command> parent, VmRecord record) {
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, record.state(), null));
+        ActorRef<VmCommand> vm =
+                kit.spawn(VmActor.resume(services(new SlowHost()), parent.ref(), record, record.state(), null));
         nextView(parent);
         return vm;
     }
@@ -301,7 +310,7 @@ class VmActorTest {
         ActorRef<HostActor.Command> parent =
                 kit.createTestProbe(HostActor.Command.class).ref();
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
-        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent, record, reply -> {}));
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(services(host), parent, record, reply -> {}));
         take(host.saves).complete(null);
         host.boot.completeExceptionally(new IllegalStateException("no memory"));
         CompletableFuture<Void> ofTheEnd = take(host.saves);
@@ -310,6 +319,156 @@ class VmActorTest {
         assertNothing(host.saves);
         ofTheEnd.completeExceptionally(new IllegalStateException("disk full"));
         take(host.saves);
+    }
+
+    /** A snapshotter whose one snapshot of a stopped VM advances only when the test lets it. */
+    private static final class SlowSaver implements BaseSaver {
+        final CompletableFuture<Void> captured = new CompletableFuture<>();
+        final CompletableFuture<Saved> saved = new CompletableFuture<>();
+        final CompletableFuture<Void> finished = new CompletableFuture<>();
+        volatile boolean begun;
+
+        @Override
+        public CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how) {
+            begun = true;
+            return saved;
+        }
+
+        @Override
+        public boolean isBusy(String vm) {
+            return begun && !finished.isDone();
+        }
+
+        @Override
+        public CompletionStage<Void> goesOn(String vm) {
+            return captured;
+        }
+
+        @Override
+        public CompletionStage<Void> finished(String vm) {
+            return finished;
+        }
+
+        @Override
+        public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
+        public CompletionStage<String> atVolume(VolumeOrder order, boolean read) {
+            throw new UnsupportedOperationException();
+        }
+    }
+
+    @Test
+    void killDuringStartStopsTheVmOnceItExists() throws InterruptedException {
+        SlowHost host = new SlowHost();
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        BlockingQueue<VmReply> killed = new LinkedBlockingQueue<>();
+        VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.start(services(host), parent.ref(), record, reply -> {}));
+        take(host.saves).complete(null);
+        assertEquals("starting", nextView(parent).operation());
+
+        vm.tell(lifecycle(it -> it.stop(false, StopCause.requestedBy("ann"), killed::add)));
+        take(host.saves).complete(null);
+        assertEquals(VmState.STARTING, host.saved.state());
+        assertNotNull(host.saved.stoppedIn(), "a restarted node completes the stop");
+        awaitView(parent, view -> "stopping".equals(view.operation()));
+        host.boot.complete(null);
+        take(host.saves).complete(null);
+        take(host.saves).complete(null);
+
+        assertEquals(VmReply.done("vm"), take(killed));
+        assertNull(awaitView(parent, view -> view.in(VmState.STOPPED)).operation());
+    }
+
+    @Test
+    void startWaitsOnlyUntilASnapshotHasFrozenTheDisks() throws InterruptedException {
+        SlowHost host = new SlowHost();
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        TestProbe<BaseSaver.Saved> client = kit.createTestProbe(BaseSaver.Saved.class);
+        ActorRef<VmCommand> vm = stopped(host, parent);
+
+        vm.tell(snapshot(client));
+        vm.tell(lifecycle(it -> it.start(reply -> {})));
+        awaitView(parent, view -> "taking a snapshot".equals(view.operation()));
+        assertNothing(host.saves);
+        saver.captured.complete(null);
+
+        assertEquals(
+                "storing a snapshot",
+                awaitView(parent, view -> view.in(VmState.STARTING)).operation());
+    }
+
+    @Test
+    void snapshotOutlastsItsVmAndHoldsBackTheNextOfThatName() throws InterruptedException {
+        SlowHost host = new SlowHost();
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        TestProbe<BaseSaver.Saved> client = kit.createTestProbe(BaseSaver.Saved.class);
+        ActorRef<VmCommand> first = stopped(host, parent);
+        first.tell(snapshot(client));
+        saver.captured.complete(null);
+        first.tell(lifecycle(it -> it.remove(StopCause.UNNAMED, reply -> {})));
+        take(host.deletes).complete(null);
+        parent = kit.createTestProbe(HostActor.Command.class);
+        parent.expectTerminated(first, Duration.ofSeconds(LIMIT_S));
+
+        BaseSaver.Saved result = new BaseSaver.Saved(null, SPEC, 1, 0, "");
+        saver.saved.complete(result);
+        client.expectMessage(result);
+
+        stopped(host, parent).tell(lifecycle(it -> it.runAs(new SpecRequest(SPEC, true, false), reply -> {})));
+        assertNothing(host.unmade);
+        saver.finished.complete(null);
+        assertTrue(take(host.unmade));
+    }
+
+    @Test
+    void killCancelsAMigrationButAnUnforcedRemovalDoesNot() throws InterruptedException {
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        BlockingQueue<VmReply> replies = new LinkedBlockingQueue<>();
+        BlockingQueue<Boolean> cancels = new LinkedBlockingQueue<>();
+        ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.OUTGOING, ""));
+        MigrationReport report = new MigrationReport("vm", "migrating to node-2, 40%", () -> cancels.add(true));
+        vm.tell(new VmCommand.Submit(it -> new MigrationOperations(it).report(report)));
+        assertEquals(report.activity(), nextView(parent).operation());
+
+        vm.tell(lifecycle(it -> it.remove(StopCause.UNNAMED, replies::add)));
+        assertEquals(ErrorCode.CONFLICT, take(replies).code());
+        assertTrue(cancels.isEmpty());
+
+        vm.tell(lifecycle(it -> it.stop(false, StopCause.UNNAMED, replies::add)));
+        take(cancels);
+        assertEquals(VmState.OUTGOING.label(), nextView(parent).state(), "the migration decides when it has ended");
+        HostActor.Step aborted = new HostActor.Step("vm", new VmEvent.OutgoingAborted("cancelled"), null, reply -> {});
+        vm.tell(new VmCommand.Submit(it -> new MigrationOperations(it).step(aborted)));
+        awaitView(parent, view -> view.in(VmState.STOPPED));
+    }
+
+    private ActorRef<VmCommand> stopped(VmHost host, TestProbe<HostActor.Command> parent) {
+        VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STOPPED, "");
+        return kit.spawn(VmActor.resume(services(host), parent.ref(), record, VmState.STOPPED, null));
+    }
+
+    private static VmCommand snapshot(TestProbe<BaseSaver.Saved> client) {
+        return new VmCommand.Submit(
+                it -> new SnapshotOperations(it).take(new HostActor.SaveBase("vm", "s", "", null, client.ref())));
+    }
+
+    private static VmView awaitView(TestProbe<HostActor.Command> parent, Predicate<VmView> wanted) {
+        return Stream.generate(() -> nextView(parent))
+                .filter(wanted)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private VmContext.Services services(VmHost host) {
+        return new VmContext.Services(host, null, saver, new VolumeLocks(host, saver));
+    }
+
+    private static VmCommand lifecycle(Consumer<LifecycleOperations> request) {
+        return new VmCommand.Submit(vm -> request.accept(new LifecycleOperations(vm)));
     }
 
     private static void assertNothing(BlockingQueue<?> queue) throws InterruptedException {

@@ -10,14 +10,14 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * Postpones a request while a VM that it concerns is starting, stopping or being deleted, so that any command can
- * follow any other at once. Requests that stop or remove a VM never wait. Confined to the thread of {@link HostActor}.
+ * Postpones a request for a name or a volume that another VM is about to release. Confined to the thread of {@link
+ * HostActor}.
  */
-final class TransitionGate {
+final class ReleaseGate {
     static final Duration RECHECK = Duration.ofMillis(20);
 
     /** After this time a request proceeds, so that its client gets the reason for the refusal instead of a timeout. */
-    static final Duration LIMIT = Duration.ofSeconds(18);
+    static final Duration LIMIT = OperationTable.SHORT_LIMIT;
 
     private final Map<String, HostActor.HostedVm> vms;
     private final Consumer<HostActor.Command> deliverLater;
@@ -25,8 +25,7 @@ final class TransitionGate {
     private final IdentityHashMap<HostActor.Command, Long> waitingSinceNs = new IdentityHashMap<>();
 
     /** @param deliverLater delivers a request again after {@link #RECHECK} */
-    TransitionGate(
-            Map<String, HostActor.HostedVm> vms, Consumer<HostActor.Command> deliverLater, LongSupplier clockNs) {
+    ReleaseGate(Map<String, HostActor.HostedVm> vms, Consumer<HostActor.Command> deliverLater, LongSupplier clockNs) {
         this.vms = vms;
         this.deliverLater = deliverLater;
         this.clockNs = clockNs;
@@ -53,23 +52,12 @@ final class TransitionGate {
             return awaitsVolumes(m.spec());
         }
         if (request instanceof HostActor.Act m) {
-            return switch (m.verb()) {
-                case START ->
-                    isStopping(m.vm())
-                            || (vms.containsKey(m.vm())
-                                    && awaitsVolumes(vms.get(m.vm()).record().spec()));
-                case PAUSE, SLEEP -> isInTransition(m.vm());
-                case STOP, END, REMOVE, POWER_BUTTON, SHUT_DOWN, UNPAUSE, WAKE -> false;
-            };
+            return m.verb() == HostActor.Verb.START
+                    && vms.containsKey(m.vm())
+                    && awaitsVolumes(vms.get(m.vm()).record().spec());
         }
         if (request instanceof Reconfigure m) {
-            return isInTransition(m.vm()) || awaitsVolumes(m.spec());
-        }
-        if (request instanceof HostActor.SaveBase m) {
-            return isInTransition(m.vm());
-        }
-        if (request instanceof MemoryRequest m) {
-            return m.verb() != MemoryRequest.Verb.SHOW && isStopping(m.vm());
+            return awaitsVolumes(m.spec());
         }
         if (request instanceof VolumeOrder m) {
             return usersOf(m.volume()).stream().anyMatch(this::isStopping);
@@ -101,10 +89,6 @@ final class TransitionGate {
                         .anyMatch(volume::equals))
                 .map(VmRecord::name)
                 .toList();
-    }
-
-    private boolean isInTransition(String vm) {
-        return isIn(vm, VmState.STARTING) || isStopping(vm);
     }
 
     private boolean isStopping(String vm) {

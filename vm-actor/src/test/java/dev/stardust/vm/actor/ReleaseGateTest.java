@@ -15,12 +15,12 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-class TransitionGateTest {
+class ReleaseGateTest {
     private final Map<String, HostActor.HostedVm> vms = new HashMap<>();
 
     private final List<HostActor.Command> postponed = new ArrayList<>();
     private long nowNs;
-    private final TransitionGate gate = new TransitionGate(vms, postponed::add, () -> nowNs);
+    private final ReleaseGate gate = new ReleaseGate(vms, postponed::add, () -> nowNs);
 
     private static ResolvedSpec spec(String name, String id) {
         return new ResolvedSpec(
@@ -42,14 +42,12 @@ class TransitionGateTest {
 
     private void enter(VmState state) {
         VmRecord record = VmRecord.of("v", spec("v", "1"), 1, state, "");
-        vms.put("v", new HostActor.HostedVm(null, VmView.of(record), record));
+        vms.put("v", new HostActor.HostedVm(null, VmView.of(record), record, false));
     }
 
     @Test
-    void requestsWaitUntilTheVmHasStopped() {
+    void requestsForAVolumeWaitUntilItsVmHasStopped() {
         List<HostActor.Command> requests = List.of(
-                new HostActor.SaveBase("v", "s", "", null, null),
-                new HostActor.Act("v", HostActor.Verb.START, null),
                 new HostActor.StartVm("other", spec("other", "2"), 1, null),
                 new VolumeOrder(VolumeOrder.Verb.KEEP, "data", 16, null, null));
         enter(VmState.RUNNING);
@@ -78,10 +76,10 @@ class TransitionGateTest {
 
     @Test
     void aRequestProceedsAfterTheLimit() {
-        HostActor.Command request = new HostActor.SaveBase("v", "s", "", null, null);
+        HostActor.Command request = new HostActor.DeleteVolume("data", null);
         enter(VmState.STARTING);
         assertTrue(gate.intercepts(request));
-        nowNs += TransitionGate.LIMIT.toNanos();
+        nowNs += ReleaseGate.LIMIT.toNanos();
         assertFalse(gate.intercepts(request));
     }
 }

@@ -1,0 +1,196 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.SleepOperations.Need;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+
+/** Queues the operations that start, stop, restart and remove a VM. Runs on the thread of its {@link VmActor}. */
+record LifecycleOperations(VmContext vm) {
+    /** A start cannot be interrupted in the middle of a step, which may be a long download. */
+    private static final Duration CANCELLED_START_WAIT = Duration.ofSeconds(5);
+
+    private VmTransitions transitions() {
+        return vm.transitions;
+    }
+
+    private void submit(Operation operation, Need need) {
+        vm.queue.submit(new SleepOperations(vm).withGuest(operation, () -> need));
+    }
+
+    /** Starts a stopped VM, or wakes a sleeping one. */
+    void start(Consumer<VmReply> reply) {
+        vm.queue.submit(Operation.lasting(OperationKind.START, reply, operation -> {
+            if (vm.state().isSuspended()) {
+                new SleepOperations(vm).continueAsWake(operation, reply);
+            } else {
+                vm.queue.finish(operation);
+                startNow(false, reply);
+            }
+        }));
+    }
+
+    /** Starts a VM if its restart policy still wants that. The actor repeats the request until the VM starts. */
+    void restartByPolicy() {
+        vm.queue.submit(Operation.instant(OperationKind.START, refusal -> {}, () -> {
+                    if (vm.state().rests()
+                            && transitions()
+                                    .restarts()
+                                    .delayMs(transitions().record())
+                                    .isPresent()) {
+                        startNow(true, reply -> {});
+                    }
+                })
+                .inBackground());
+    }
+
+    private void startNow(boolean automatic, Consumer<VmReply> reply) {
+        if (reserveVolumes(vm.spec(), reply)) {
+            transitions().apply(new VmEvent.StartRequested(automatic), reply);
+            vm.services.volumes().unreserve(vm.name);
+        }
+    }
+
+    private boolean reserveVolumes(ResolvedSpec spec, Consumer<VmReply> reply) {
+        String used = vm.services.volumes().reserve(vm.name, spec.extras().volumes());
+        if (!used.isEmpty()) {
+            reply.accept(vm.conflict(used));
+        }
+        return used.isEmpty();
+    }
+
+    /** Stops the VM at once, or gives a guest with an agent time to flush its disks. */
+    void stop(boolean graceful, StopCause cause, Consumer<VmReply> reply) {
+        Consumer<VmReply> once = once(reply);
+        if (vm.state() == VmState.STARTING) {
+            transitions().stopAfterStart(cause);
+            vm.after(CANCELLED_START_WAIT, () -> {
+                if (vm.state() == VmState.STARTING) {
+                    once.accept(VmReply.done(vm.name));
+                }
+            });
+        }
+        VmEvent event = graceful ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
+        submit(
+                Operation.instant(graceful ? OperationKind.STOP : OperationKind.KILL, once, () -> transitions()
+                        .stop(event, cause, once)),
+                graceful && hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+    }
+
+    /** Only a removal that the cluster insists on cancels a migration: {@code rm} without --force must fail. */
+    void remove(StopCause cause, Consumer<VmReply> reply) {
+        Consumer<VmReply> once = once(reply);
+        Runnable removal = () -> transitions().apply(new VmEvent.RemoveRequested(), once);
+        if (vm.state() == VmState.OUTGOING && cause.kind() != StopCause.Kind.UNWANTED) {
+            removal.run();
+            return;
+        }
+        if (vm.state() == VmState.STARTING) {
+            once.accept(VmReply.done(vm.name)); // A start can take long, and the removal is certain to follow it.
+        }
+        vm.queue.submit(Operation.instant(OperationKind.REMOVE, once, removal));
+    }
+
+    private static Consumer<VmReply> once(Consumer<VmReply> reply) {
+        CompletableFuture<VmReply> first = new CompletableFuture<>();
+        var unused = first.thenAccept(reply);
+        return first::complete;
+    }
+
+    private boolean hasAgent() {
+        return vm.spec().linux() != null;
+    }
+
+    /** Asks the guest to shut down, through its agent or its power button. The reply does not wait for the shutdown. */
+    void shutDown(HostActor.Act request) {
+        boolean button = request.verb() == HostActor.Verb.POWER_BUTTON;
+        submit(
+                Operation.instant(OperationKind.ACCESS, request.replyTo()::tell, () -> askGuest(request, button)),
+                button || hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+    }
+
+    private void askGuest(HostActor.Act request, boolean button) {
+        RemoteMachine machine = vm.runningMachine().orElse(null);
+        if (vm.state() == VmState.OUTGOING || vm.state() == VmState.INCOMING) {
+            request.replyTo()
+                    .tell(vm.conflict("cannot shut down VM " + vm.name
+                            + ": it is migrating. Try again when the migration has finished"));
+            return;
+        }
+        if (button && machine == null) {
+            request.replyTo()
+                    .tell(vm.conflict("cannot press the power button of VM " + vm.name + ": it is not running"));
+            return;
+        }
+        if (machine != null) {
+            // First, since the guest may power off before the request returns.
+            transitions().shutdownRequested(Objects.requireNonNullElse(request.patienceS(), 0), request.cause());
+        }
+        CompletionStage<Void> asked = button
+                ? machine.pressPowerButton()
+                : vm.services.guests().agents().shutDown(vm.name, request.patienceS());
+        asked.whenComplete((done, failure) -> {
+            if (failure != null && machine != null) {
+                vm.self.tell(new VmCommand.Run(transitions()::shutdownRefused));
+            }
+            request.replyTo()
+                    .tell(
+                            failure == null
+                                    ? VmReply.done(vm.name)
+                                    : VmReply.failed(vm.name, ErrorCode.REFUSED, Causes.text(failure)));
+        });
+    }
+
+    /** See {@link HostActor.RunAs}. */
+    void runAs(SpecRequest request, Consumer<VmReply> reply) {
+        boolean settled = !vm.queue.has(kind -> kind.stopsVm()
+                || kind == OperationKind.CHANGE
+                || kind == OperationKind.RESTART
+                || kind == OperationKind.RESTORE);
+        if (settled && request.isMet(vm.spec()) && vm.state() == VmState.STARTING) {
+            transitions().joinStart(reply);
+        } else if (settled && isMet(request)) {
+            reply.accept(VmReply.done(vm.name));
+        } else {
+            OperationKind kind = request.freshDisks() ? OperationKind.RESTORE : OperationKind.RESTART;
+            vm.queue.submit(new SleepOperations(vm)
+                    .withGuest(
+                            Operation.lasting(kind, reply, operation -> restart(operation, request, reply)),
+                            () -> hasAgent() && !isMet(request) && request.stopsGracefully(vm.spec())
+                                    ? Need.SHUTDOWN
+                                    : Need.NOTHING));
+        }
+    }
+
+    private boolean isMet(SpecRequest request) {
+        return request.isMet(vm.spec())
+                && (vm.state() == VmState.RUNNING
+                        || vm.state() == VmState.OUTGOING
+                        || vm.state().isSuspended());
+    }
+
+    private void restart(Operation operation, SpecRequest request, Consumer<VmReply> reply) {
+        CompletableFuture<VmReply> result = new CompletableFuture<>();
+        vm.finishAfter(operation, result, (outcome, never) -> {
+            vm.services.volumes().unreserve(vm.name);
+            reply.accept(outcome);
+        });
+        if (isMet(request)) {
+            result.complete(VmReply.done(vm.name));
+        } else if (reserveVolumes(request.spec(), result::complete)) {
+            transitions().restart(request, result::complete);
+            operation.onCancel(() -> {
+                if (transitions().cancelRestart()) {
+                    result.complete(vm.conflict(
+                            "VM " + vm.name + " was stopped or removed before the change could be applied"));
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,34 @@
+package dev.stardust.vm.actor;
+
+/**
+ * Queues the start of an outgoing migration, and applies the later steps of both ends, which continue the operation
+ * that the VM's state stands for. Runs on the thread of its {@link VmActor}.
+ */
+record MigrationOperations(VmContext vm) {
+    void step(HostActor.Step step) {
+        if (step.event() instanceof VmEvent.OutgoingBegun) {
+            vm.queue.submit(Operation.instant(OperationKind.MIGRATE_OUT, step.reply(), () -> apply(step)));
+            return;
+        }
+        vm.queue.refuseAll(OperationKind.MIGRATE_OUT::equals, vm.conflict("the migration has ended"));
+        apply(step);
+    }
+
+    private void apply(HostActor.Step step) {
+        if (step.record() != null) {
+            vm.transitions.replaceRecord(step.record());
+        }
+        vm.transitions.apply(step.event(), step.reply());
+    }
+
+    /** Shows a migration's progress. The state machine of a cancelled migration decides whether it is too late to abort. */
+    void report(MigrationReport report) {
+        vm.queue
+                .ofState()
+                .filter(operation -> operation.kind() == OperationKind.MIGRATE_OUT)
+                .ifPresent(operation -> {
+                    operation.describe(report.activity());
+                    operation.onCancel(report.cancel());
+                });
+    }
+}

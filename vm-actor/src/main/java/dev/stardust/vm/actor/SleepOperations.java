@@ -1,0 +1,126 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.worker.WorkerException;
+import java.io.IOException;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** Queues the operations that pause a VM, put it to sleep and resume it. Runs on the thread of its {@link VmActor}. */
+record SleepOperations(VmContext vm) {
+    /** What an operation needs from a guest that may be paused or asleep. */
+    enum Need {
+        NOTHING,
+        /** A sleeping VM wakes first. A VM that a user has paused refuses the operation. */
+        RUNNING,
+        /** The guest resumes in order to shut down. If it cannot, the operation fails: its memory may hold unwritten data. */
+        SHUTDOWN
+    }
+
+    private static final String UNPAUSE = "unpause VM %s";
+    private static final String WAKE = "wake VM %s";
+    private static final String SLEEP = "put VM %s to sleep";
+
+    private interface Steps {
+        void run(SleepSequence vm) throws IOException;
+    }
+
+    void pause(String why, Consumer<VmReply> reply) {
+        vm.queue.submit(operation(OperationKind.PAUSE, "pause VM %s", steps -> steps.pause(why), reply));
+    }
+
+    void sleep(String why, boolean byUser, Consumer<VmReply> reply) {
+        vm.queue.submit(operation(OperationKind.SLEEP, SLEEP, steps -> steps.sleep(why, byUser), reply));
+    }
+
+    void sleepIfFree(String why, Consumer<VmReply> reply) {
+        vm.queue.submit(operation(OperationKind.SLEEP, SLEEP, steps -> steps.sleep(why, false), reply)
+                .inBackground());
+    }
+
+    void unpause(Consumer<VmReply> reply) {
+        resume(UNPAUSE, SleepSequence::unpause, reply);
+    }
+
+    void wake(Consumer<VmReply> reply) {
+        resume(WAKE, SleepSequence::wake, reply);
+    }
+
+    /** Wakes a sleeping VM, unless the reason has passed by the time of its turn. */
+    void wakeIf(BooleanSupplier needed, Consumer<VmReply> reply) {
+        vm.queue.submit(Operation.lasting(OperationKind.WAKE, reply, operation -> {
+            if (vm.state() == VmState.SLEEPING && needed.getAsBoolean()) {
+                continueAsWake(operation, reply);
+            } else {
+                vm.queue.finish(operation);
+            }
+        }));
+    }
+
+    /** If there is nothing to resume, the steps only check the state, which need not wait for other operations. */
+    private void resume(String action, Steps steps, Consumer<VmReply> reply) {
+        vm.queue.submit(
+                vm.state().isSuspended() || vm.queue.has(OperationKind::suspendsOrResumes)
+                        ? operation(OperationKind.WAKE, action, steps, reply)
+                        : operation(OperationKind.ACCESS, action, steps, reply).hide());
+    }
+
+    void continueAsWake(Operation operation, Consumer<VmReply> reply) {
+        operation.become(OperationKind.WAKE);
+        run(operation, WAKE, SleepSequence::wake, reply);
+    }
+
+    /** Makes an operation resume the guest first, if the VM is suspended when its turn comes. */
+    Operation withGuest(Operation operation, Supplier<Need> need) {
+        return operation.after(() -> vm.state().isSuspended() ? resumeFor(operation, need.get()) : null);
+    }
+
+    private Operation resumeFor(Operation waiting, Need need) {
+        Consumer<VmReply> reply = result -> {
+            if (!result.ok()) {
+                vm.queue.refuse(waiting, vm.conflict(result.message()));
+            } else if (waiting.kind() == OperationKind.SNAPSHOT) {
+                vm.parent.tell(new IdleSleep.WokeForSnapshot(vm.name));
+            }
+        };
+        if (need == Need.NOTHING) {
+            return null;
+        }
+        if (need == Need.SHUTDOWN && vm.state() == VmState.PAUSED) {
+            return operation(OperationKind.WAKE, UNPAUSE, SleepSequence::unpause, reply);
+        }
+        return vm.transitions.view(null).pausedByUser()
+                ? Operation.instant(
+                        OperationKind.ACCESS, reply, () -> reply.accept(vm.conflict(VmStatusMessages.paused(vm.name))))
+                : operation(OperationKind.WAKE, WAKE, SleepSequence::wake, reply);
+    }
+
+    private Operation operation(OperationKind kind, String action, Steps steps, Consumer<VmReply> reply) {
+        return Operation.lasting(kind, reply, operation -> run(operation, action, steps, reply));
+    }
+
+    private void run(Operation operation, String action, Steps steps, Consumer<VmReply> reply) {
+        SleepSequence sequence = new SleepSequence(vm.name, vm.self, vm.localHost(), vm.services.guests(), operation);
+        if (operation.kind() == OperationKind.WAKE) {
+            vm.transitions.postpone(null);
+        }
+        vm.finishAfter(
+                operation,
+                vm.runBlocking("sleep", () -> steps.run(sequence)),
+                (done, failure) -> reply.accept(failure == null ? VmReply.done(vm.name) : failed(action, failure)));
+    }
+
+    private VmReply failed(String action, Throwable failure) {
+        Throwable cause = Causes.of(failure);
+        String why = cause instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP
+                ? "an older Stardust version started it. Run 'stardust restart " + vm.name + "' first"
+                : Causes.text(failure);
+        return VmReply.failed(
+                vm.name,
+                cause instanceof ClusterException e ? e.code() : ErrorCode.REFUSED,
+                "cannot " + action.formatted(vm.name) + ": " + why);
+    }
+}
