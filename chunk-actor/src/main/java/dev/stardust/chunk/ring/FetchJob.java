@@ -129,8 +129,7 @@ final class FetchJob {
             ring = node.currentRing();
             plan = plan(ring);
             pace = retryLater
-                    ? CompletableFuture.delayedExecutor(
-                            RetryPolicy.POLL.delayMs(), TimeUnit.MILLISECONDS, node.blocking())
+                    ? task -> node.blocking().after(RetryPolicy.POLL.delayMs(), task)
                     : node.blocking();
             retryLater = false;
         }

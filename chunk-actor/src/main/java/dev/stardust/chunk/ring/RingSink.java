@@ -190,8 +190,7 @@ final class RingSink implements ChunkSink {
         Throwable cause = Causes.of(problem);
         if (cause instanceof RetryLaterException && WHILE_BUSY.allows(batch.retries())) {
             Batch again = new Batch(batch.host(), batch.items(), batch.attempt(), batch.retries() + 1);
-            CompletableFuture.delayedExecutor(WHILE_BUSY.delayMs(), TimeUnit.MILLISECONDS, node.blocking())
-                    .execute(() -> dispatch(again));
+            node.blocking().after(WHILE_BUSY.delayMs(), () -> dispatch(again));
             return;
         }
         LOG.info(

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.membership;
 
+import dev.stardust.cluster.background.Background;
 import com.typesafe.config.Config;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.cluster.retry.RetryPolicy;
@@ -132,8 +133,7 @@ public final class ClusterNode<T> implements AutoCloseable {
     private static void forceTermination(ExtendedActorSystem ending) {
         CoordinatedShutdown.get(ending)
                 .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "end-for-sure", () -> {
-                    CompletableFuture.delayedExecutor(LAST_PHASE_S, TimeUnit.SECONDS)
-                            .execute(() -> {
+                    Background.shared().after("actor-system", TimeUnit.SECONDS.toMillis(LAST_PHASE_S), () -> {
                                 if (!ending.whenTerminated().isCompleted()) {
                                     LOG.warn(
                                             "the actor system did not stop within {} s: closing its connections",
@@ -150,8 +150,7 @@ public final class ClusterNode<T> implements AutoCloseable {
      * then be waiting for this one.
      */
     private void followSeeds(ActorSystem<T> joining, List<Address> asked) {
-        CompletableFuture.delayedExecutor(RetryPolicy.STEADY.delayMs(), TimeUnit.MILLISECONDS)
-                .execute(() -> {
+        Background.shared().after("actor-system", RetryPolicy.STEADY.delayMs(), () -> {
                     Cluster cluster = Cluster.get(Adapter.toClassic(joining));
                     if (cluster.isTerminated()
                             || cluster.state().getMembers().iterator().hasNext()) {
@@ -177,8 +176,7 @@ public final class ClusterNode<T> implements AutoCloseable {
 
     /** Retries until the start succeeds, because the port may still be in use or the guardian may fail. */
     private void restart() {
-        CompletableFuture.delayedExecutor(RetryPolicy.STEADY.delayMs(), TimeUnit.MILLISECONDS)
-                .execute(() -> {
+        Background.shared().after("actor-system", RetryPolicy.STEADY.delayMs(), () -> {
                     try {
                         startSystem();
                     } catch (RuntimeException e) {

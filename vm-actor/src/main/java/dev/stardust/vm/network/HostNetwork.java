@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
@@ -265,8 +266,7 @@ public final class HostNetwork implements AutoCloseable {
     private synchronized void awaitPorts(GuestNic nic) {
         attempt("publish the ports of VM " + nic.vm(), () -> reopenPorts(nic));
         if (!ports.isComplete(nic)) {
-            CompletableFuture.delayedExecutor(RetryPolicy.POLL.delayMs(), TimeUnit.MILLISECONDS)
-                    .execute(() -> awaitPorts(nic));
+            Background.shared().after("network", RetryPolicy.POLL.delayMs(), () -> awaitPorts(nic));
         }
     }
 
@@ -421,7 +421,7 @@ public final class HostNetwork implements AutoCloseable {
      */
     public synchronized void linger() {
         lingering++;
-        CompletableFuture.delayedExecutor(LINGER_S, TimeUnit.SECONDS).execute(() -> stopLingering(1));
+        Background.shared().after("network", TimeUnit.SECONDS.toMillis(LINGER_S), () -> stopLingering(1));
     }
 
     private boolean lingers() {

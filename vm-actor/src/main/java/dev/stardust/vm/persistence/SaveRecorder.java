@@ -1,5 +1,6 @@
 package dev.stardust.vm.persistence;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -105,8 +106,7 @@ final class SaveRecorder {
             }
             record();
         } catch (IOException | RuntimeException e) {
-            CompletableFuture.delayedExecutor(RetryPolicy.STEADY.delayMs(), TimeUnit.MILLISECONDS)
-                    .execute(this::schedule);
+            Background.shared().after("memory-saves", RetryPolicy.STEADY.delayMs(), this::schedule);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.vmm;
 
+import dev.stardust.cluster.background.Background;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.ops.launch.Installation;
@@ -112,7 +113,7 @@ final class WorkerStarter implements Starter, AutoCloseable {
     /** Completes with the time at which the first newline arrives. */
     private static CompletableFuture<Long> firstLine(RandomAccessFile fifo) {
         CompletableFuture<Long> at = new CompletableFuture<>();
-        Thread reader = new Thread(
+        Background.shared().run("first-line", 
                 () -> {
                     byte[] part = new byte[256];
                     try {
@@ -129,10 +130,7 @@ final class WorkerStarter implements Starter, AutoCloseable {
                     } catch (IOException e) {
                         at.completeExceptionally(new UncheckedIOException(e));
                     }
-                },
-                "first-line");
-        reader.setDaemon(true);
-        reader.start();
+                });
         return at;
     }
 

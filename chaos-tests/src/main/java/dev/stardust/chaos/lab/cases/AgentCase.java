@@ -1,5 +1,7 @@
 package dev.stardust.chaos.lab.cases;
 
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.chaos.lab.LinuxCase;
@@ -55,7 +57,7 @@ final class AgentCase implements LinuxCase {
         LabContext.check(
                 support.usable() && support.linux(),
                 "the KVM probe reports that this host cannot run Linux guests: " + support.why());
-        ExecutorService threads = Executors.newCachedThreadPool();
+        ExecutorService threads = Background.shared().lane("agent-case", Lane.UNLIMITED);
         try {
             work(lab, threads);
         } finally {
