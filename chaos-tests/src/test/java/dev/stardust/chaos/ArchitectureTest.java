@@ -1,13 +1,17 @@
 package dev.stardust.chaos;
 
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static java.util.Map.entry;
+import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.tngtech.archunit.core.domain.Dependency;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
@@ -32,10 +36,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.Timer;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
@@ -207,6 +215,98 @@ class ArchitectureTest {
                                     "dev.stardust.ops.local..",
                                     "dev.stardust.ops.setup..",
                                     "dev.stardust.ops.launch.."))));
+
+    static final ArchRule DELAYS_USE_THE_SHARED_TIMER = noClasses()
+            .should()
+            .accessTargetWhere(describe("the target is CompletableFuture.delayedExecutor", access -> access.getName()
+                    .equals("delayedExecutor")));
+
+    /** The files that may create threads, each with its reason. All other code uses {@code Background}. */
+    private static final Map<String, String> THREAD_CREATORS = Map.ofEntries(
+            entry("cluster.background.Background", "is the runtime: the timer and the pool"),
+            entry("cluster.background.ShutdownHook", "the JVM takes a shutdown hook as a thread"),
+            entry("cluster.protocol.Daemons", "a released class that older programs call"),
+            entry("cluster.registry.LeaseKeeper", "renews the lease even when the process can start no more threads"),
+            entry("cluster.registry.RaftRegistry", "sends the lease renewals, so it needs the same isolation"),
+            entry("scheduler.host.Fence", "arms and disarms the dead man's timers, so it needs the same isolation"),
+            entry("chunk.ring.ChunkInbox", "polls Aeron streams, and is woken through its thread"),
+            entry("hypervisor.machine.VcpuThread", "a vCPU: KVM runs it on one thread, and signals that thread"),
+            entry("hypervisor.virtio.QueueWorker", "serves device queues for the life of the device"),
+            entry("hypervisor.console.ConsoleLoop", "blocks in epoll for all consoles of the process"),
+            entry("hypervisor.console.ThreadedConsole", "blocks on console sockets on systems without epoll"),
+            entry("hypervisor.nbd.NbdServer", "blocks in accept"),
+            entry("hypervisor.nbd.NbdConnection", "blocks on an NBD client's socket"),
+            entry(
+                    "hypervisor.machine.MachineLife",
+                    "orders a machine's state changes; its module cannot use the runtime"),
+            entry("hypervisor.machine.ReadyCores", "prepares KVM VMs ahead of time; its module cannot use the runtime"),
+            entry("hypervisor.sandbox.Confinement", "restricts a thread with Landlock for good"),
+            entry(
+                    "vm.qemu.QemuProcess",
+                    "QEMU's parent thread is restricted with Landlock, and QEMU is killed when it exits"),
+            entry("vm.network.NatRulesMonitor", "nft is killed when its parent thread exits"),
+            entry("vm.qemu.Monitor", "blocks on QEMU's QMP socket for the life of the VM"),
+            entry("vm.qemu.SerialLine", "blocks on QEMU's serial socket for the life of the VM"),
+            entry("vm.agent.AgentConnection", "blocks on a guest agent's socket, with a small stack"),
+            entry("vm.container.ShimConnection", "blocks on a shim's sockets for the life of the container"),
+            entry("vm.network.HostPorts", "the TCP and UDP relays block on their sockets, with small stacks"),
+            entry("vm.worker.NodeConnection", "blocks on the socket between a node and a worker"),
+            entry("vm.worker.WorkerServer", "blocks in accept"),
+            entry(
+                    "vm.worker.InProcessWorkers",
+                    "a thread stands in for a worker process, and an interrupt for its kill"),
+            entry("ops.client.ExecSession", "the supported client may use only the JDK and Jackson"),
+            entry("ops.launch.Lifeline", "blocks on the pipe from the parent JVM for the life of the process"),
+            entry("ops.cli.WarmUp", "loads classes during the CLI's start, which must not also load the runtime"),
+            entry(
+                    "ops.cli.ResidentJvm",
+                    "blocks on a launcher's socket, and starts each command without the state of another"),
+            entry(
+                    "ops.cli.LauncherConnection",
+                    "runs a signal handler without blocking the socket reader, once for each signal"),
+            entry("ops.cli.SessionClient", "blocks on standard input, and inherits the command's CliContext"),
+            entry("ops.cli.GuestProgram", "blocks on a session's output, and inherits the command's CliContext"),
+            entry("ops.cli.LocalTar", "blocks on tar's error output, and inherits the command's CliContext"),
+            entry("ops.copy.LocalAgent", "blocks on a child's error output until the child exits"),
+            entry("chaos.net.NamespaceThread", "moves a thread into a network namespace for good"),
+            entry("chaos.lab.CaseRunner", "reports the stack of a case that hangs"),
+            entry("chaos.lab.ConsoleProcess", "blocks on the lab's console until the lab exits"),
+            entry("chaos.lab.LabMain", "reports that the lab is alive, whatever a case does to the runtime"),
+            entry("chaos.linux.Pty", "blocks on a terminal until its process exits"),
+            entry("vm.actor.SleepHandler", "runs a blocking sleep sequence"),
+            entry("vm.actor.ReconfigureHandler", "runs a blocking live change"),
+            entry("vm.dedup.Deduplicator", "runs blocking passes over the disks"));
+
+    @Test
+    void onlyTheListedFilesCreateThreads() {
+        Set<String> creators = new TreeSet<>();
+        for (JavaClass type : CLASSES) {
+            if (type.getAccessesFromSelf().stream().anyMatch(ArchitectureTest::createsThreads)) {
+                creators.add(type.getName().replaceAll("^dev\\.stardust\\.|\\$.*", ""));
+            }
+        }
+        Set<String> stale = new TreeSet<>(THREAD_CREATORS.keySet());
+        stale.removeAll(creators);
+        creators.removeAll(THREAD_CREATORS.keySet());
+        assertAll(
+                () -> assertEquals(
+                        Set.of(), creators, "these files create threads: use Background, or list them with a reason"),
+                () -> assertEquals(Set.of(), stale, "these files create no threads: remove them from THREAD_CREATORS"));
+        assertTrue(THREAD_CREATORS.size() <= 50, "at most 50 files may create threads");
+    }
+
+    private static boolean createsThreads(JavaAccess<?> access) {
+        JavaClass owner = access.getTargetOwner();
+        return switch (access.getName()) {
+            case "<init>" ->
+                Stream.of(Thread.class, ThreadPoolExecutor.class, ForkJoinPool.class, Timer.class)
+                        .anyMatch(owner::isAssignableTo);
+            case "newThread" -> owner.isAssignableTo(ThreadFactory.class);
+            case "named", "one" -> owner.getName().equals("dev.stardust.cluster.protocol.Daemons");
+            case "dedicatedLane" -> owner.isEquivalentTo(Background.class);
+            default -> owner.isEquivalentTo(Executors.class);
+        };
+    }
 
     /** Plain JUnit, since ArchUnit's own engine runs nothing when Maven is asked for single test classes. */
     @TestFactory

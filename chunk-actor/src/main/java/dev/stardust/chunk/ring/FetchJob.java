@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
@@ -129,7 +130,8 @@ final class FetchJob {
             ring = node.currentRing();
             plan = plan(ring);
             pace = retryLater
-                    ? task -> node.blocking().after(RetryPolicy.POLL.delayMs(), task)
+                    ? task -> Background.shared().after("chunk-retry", RetryPolicy.POLL.delayMs(), () -> node.blocking()
+                            .execute(task))
                     : node.blocking();
             retryLater = false;
         }

@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
@@ -19,7 +20,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -190,7 +190,8 @@ final class RingSink implements ChunkSink {
         Throwable cause = Causes.of(problem);
         if (cause instanceof RetryLaterException && WHILE_BUSY.allows(batch.retries())) {
             Batch again = new Batch(batch.host(), batch.items(), batch.attempt(), batch.retries() + 1);
-            node.blocking().after(WHILE_BUSY.delayMs(), () -> dispatch(again));
+            Background.shared().after("chunk-retry", WHILE_BUSY.delayMs(), () -> node.blocking()
+                    .execute(() -> dispatch(again)));
             return;
         }
         LOG.info(

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.membership;
 
-import dev.stardust.cluster.background.Background;
 import com.typesafe.config.Config;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Credentials;
@@ -134,13 +134,12 @@ public final class ClusterNode<T> implements AutoCloseable {
         CoordinatedShutdown.get(ending)
                 .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "end-for-sure", () -> {
                     Background.shared().after("actor-system", TimeUnit.SECONDS.toMillis(LAST_PHASE_S), () -> {
-                                if (!ending.whenTerminated().isCompleted()) {
-                                    LOG.warn(
-                                            "the actor system did not stop within {} s: closing its connections",
-                                            LAST_PHASE_S);
-                                    ending.stop(ending.systemGuardian());
-                                }
-                            });
+                        if (!ending.whenTerminated().isCompleted()) {
+                            LOG.warn(
+                                    "the actor system did not stop within {} s: closing its connections", LAST_PHASE_S);
+                            ending.stop(ending.systemGuardian());
+                        }
+                    });
                     return CompletableFuture.completedFuture(Done.done());
                 });
     }
@@ -151,17 +150,17 @@ public final class ClusterNode<T> implements AutoCloseable {
      */
     private void followSeeds(ActorSystem<T> joining, List<Address> asked) {
         Background.shared().after("actor-system", RetryPolicy.STEADY.delayMs(), () -> {
-                    Cluster cluster = Cluster.get(Adapter.toClassic(joining));
-                    if (cluster.isTerminated()
-                            || cluster.state().getMembers().iterator().hasNext()) {
-                        return;
-                    }
-                    List<Address> now = seedNodes.get();
-                    if (!now.stream().findFirst().equals(asked.stream().findFirst())) {
-                        cluster.joinSeedNodes(now);
-                    }
-                    followSeeds(joining, now);
-                });
+            Cluster cluster = Cluster.get(Adapter.toClassic(joining));
+            if (cluster.isTerminated()
+                    || cluster.state().getMembers().iterator().hasNext()) {
+                return;
+            }
+            List<Address> now = seedNodes.get();
+            if (!now.stream().findFirst().equals(asked.stream().findFirst())) {
+                cluster.joinSeedNodes(now);
+            }
+            followSeeds(joining, now);
+        });
     }
 
     private void ended() {
@@ -177,13 +176,13 @@ public final class ClusterNode<T> implements AutoCloseable {
     /** Retries until the start succeeds, because the port may still be in use or the guardian may fail. */
     private void restart() {
         Background.shared().after("actor-system", RetryPolicy.STEADY.delayMs(), () -> {
-                    try {
-                        startSystem();
-                    } catch (RuntimeException e) {
-                        LOG.error("cannot start the actor system; retrying", e);
-                        restart();
-                    }
-                });
+            try {
+                startSystem();
+            } catch (RuntimeException e) {
+                LOG.error("cannot start the actor system; retrying", e);
+                restart();
+            }
+        });
     }
 
     /** Leaves the cluster and stops. Blocks until the actor system has terminated, for at most 30 seconds. */

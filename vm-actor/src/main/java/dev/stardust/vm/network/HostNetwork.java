@@ -1,7 +1,7 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.cluster.background.Background;
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +11,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;

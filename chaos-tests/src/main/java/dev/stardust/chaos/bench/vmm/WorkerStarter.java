@@ -1,8 +1,8 @@
 package dev.stardust.chaos.bench.vmm;
 
-import dev.stardust.cluster.background.Background;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
@@ -113,24 +113,23 @@ final class WorkerStarter implements Starter, AutoCloseable {
     /** Completes with the time at which the first newline arrives. */
     private static CompletableFuture<Long> firstLine(RandomAccessFile fifo) {
         CompletableFuture<Long> at = new CompletableFuture<>();
-        Background.shared().run("first-line", 
-                () -> {
-                    byte[] part = new byte[256];
-                    try {
-                        while (true) {
-                            int n = fifo.read(part);
-                            long now = System.nanoTime();
-                            for (int i = 0; i < n; i++) {
-                                if (part[i] == '\n') {
-                                    at.complete(now);
-                                    return;
-                                }
-                            }
+        Background.shared().run("first-line", () -> {
+            byte[] part = new byte[256];
+            try {
+                while (true) {
+                    int n = fifo.read(part);
+                    long now = System.nanoTime();
+                    for (int i = 0; i < n; i++) {
+                        if (part[i] == '\n') {
+                            at.complete(now);
+                            return;
                         }
-                    } catch (IOException e) {
-                        at.completeExceptionally(new UncheckedIOException(e));
                     }
-                });
+                }
+            } catch (IOException e) {
+                at.completeExceptionally(new UncheckedIOException(e));
+            }
+        });
         return at;
     }
 
