@@ -10,6 +10,7 @@ public final class ClusterException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     private final ErrorCode code;
+    private transient ErrorDetail detail;
 
     public ClusterException(ErrorCode code, String message) {
         super(message);
@@ -19,6 +20,18 @@ public final class ClusterException extends RuntimeException {
     public ClusterException(ErrorCode code, String message, Throwable cause) {
         super(message, cause);
         this.code = Objects.requireNonNull(code, "code");
+    }
+
+    /** Creates an error with an exact cause, which may be null. Internal: not part of the supported API. */
+    public static ClusterException detailed(ErrorCode code, String message, ErrorDetail detail) {
+        ClusterException error = new ClusterException(code, message);
+        error.detail = detail;
+        return error;
+    }
+
+    /** Returns the exact cause, or null. Internal: not part of the supported API. */
+    public ErrorDetail detail() {
+        return detail;
     }
 
     public ErrorCode code() {

@@ -3,14 +3,25 @@ package dev.stardust.hypervisor.boot;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
 /** Detects the format of a kernel file: Linux bzImage, Multiboot or ELF. */
 public final class KernelKind {
     private static final int VERSION_POINTER = 0x20e;
     private static final int SETUP_START = 0x200;
     private static final int MAX_VERSION_BYTES = 128;
+
+    /** The formats. Internal: not part of the supported API. */
+    public enum Format {
+        BZ_IMAGE,
+        MULTIBOOT_2,
+        MULTIBOOT_1,
+        ELF_WITH_PVH,
+        ELF_WITHOUT_PVH
+    }
 
     private KernelKind() {}
 
@@ -20,21 +31,32 @@ public final class KernelKind {
      * @throws BootException if the file cannot be read, or is a kernel that cannot be booted
      */
     public static List<String> of(Path path) {
-        List<String> kinds = new ArrayList<>();
+        return List.copyOf(describe(path).values());
+    }
+
+    /** Like {@link #of}, but returns the formats themselves. Internal: not part of the supported API. */
+    public static Set<Format> formats(Path path) {
+        return describe(path).keySet();
+    }
+
+    private static Map<Format, String> describe(Path path) {
+        Map<Format, String> kinds = new EnumMap<>(Format.class);
         try (BootFile file = BootFile.open("file", path)) {
             if (BzImage.matches(file)) {
                 BzImage.parse(file);
-                kinds.add("Linux bzImage, version " + version(file));
+                kinds.put(Format.BZ_IMAGE, "Linux bzImage, version " + version(file));
             }
             if (Multiboot2Header.offset(file) >= 0) {
-                kinds.add("Multiboot 2 kernel");
+                kinds.put(Format.MULTIBOOT_2, "Multiboot 2 kernel");
             }
             if (Multiboot1.offset(file) >= 0) {
-                kinds.add("Multiboot 1 kernel");
+                kinds.put(Format.MULTIBOOT_1, "Multiboot 1 kernel");
             }
             if (kinds.isEmpty() && Elf64.matches(file)) {
-                kinds.add("64-bit ELF kernel " + (PvhBoot.hasEntry(Elf64.parse(file)) ? "with" : "without")
-                        + " PVH entry");
+                boolean pvh = PvhBoot.hasEntry(Elf64.parse(file));
+                kinds.put(
+                        pvh ? Format.ELF_WITH_PVH : Format.ELF_WITHOUT_PVH,
+                        "64-bit ELF kernel " + (pvh ? "with" : "without") + " PVH entry");
             } else if (!kinds.isEmpty() && MultibootKernel.matches(file)) {
                 MultibootKernel.find(file);
             }

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 public final class KvmProof {
     private static final int LIMIT_S = 20;
     private static final int KILL_WAIT_S = 1;
+    private static final String TIMED_OUT = "timed-out";
     private static final int PARTS = 3;
 
     private KvmProof() {}
@@ -43,7 +44,7 @@ public final class KvmProof {
     /** A node is busiest while it starts, and the result lasts until it restarts. */
     static KvmSupport runPatiently(List<String> command, Path folder, int limitS) {
         KvmSupport first = runProbe(command, folder, limitS);
-        if (first.timeoutWarning().isEmpty()) {
+        if (!first.timedOut()) {
             return first;
         }
         KvmSupport second = runProbe(command, folder, limitS);
@@ -58,7 +59,7 @@ public final class KvmProof {
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start();
             if (!process.waitFor(limitS, TimeUnit.SECONDS)) {
-                return KvmSupport.none("the KVM probe" + KvmSupport.TIMED_OUT + limitS + " s");
+                return new KvmSupport(false, false, "the KVM probe timed out after " + limitS + " s", List.of(), true);
             }
             String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             List<String> lines = said.strip().lines().toList();
@@ -75,7 +76,8 @@ public final class KvmProof {
                     lines.stream()
                             .skip(1)
                             .flatMap(level -> CpuTemplate.labelled(level).stream())
-                            .toList());
+                            .toList(),
+                    lines.contains(TIMED_OUT));
         } catch (IOException e) {
             return KvmSupport.none("cannot run the KVM probe: " + e.getMessage());
         } catch (InterruptedException e) {
@@ -103,7 +105,7 @@ public final class KvmProof {
     }
 
     /**
-     * Prints {@code USABLE LINUX WHY}, then one line for each CPU level that the host lacks.
+     * Prints {@code USABLE LINUX WHY}, then one line for each CPU level that the host lacks, then {@code timed-out} if the probe timed out.
      *
      * @param args a directory for temporary files; if omitted, a temporary directory is created
      */
@@ -116,6 +118,9 @@ public final class KvmProof {
         System.out.println(found.usable() + " " + found.linux() + " "
                 + String.valueOf(found.why()).replaceAll("\\s+", " "));
         found.lacks().forEach(level -> System.out.println(level.label()));
+        if (found.timedOut()) {
+            System.out.println(TIMED_OUT);
+        }
         System.out.flush();
         // Halt, so that a thread that is stuck in KVM cannot delay the result.
         Runtime.getRuntime().halt(0);

@@ -22,11 +22,9 @@ import java.util.concurrent.TimeUnit;
  *     needs
  * @param why the reason if either flag is false, otherwise empty
  * @param lacks the CPU levels that this host cannot offer to guests
+ * @param timedOut whether the probe timed out, which may be due to the host's load
  */
-public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemplate> lacks) {
-    /** Marks a {@link #why} that may be due to the host's load. */
-    static final String TIMED_OUT = " timed out after ";
-
+public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemplate> lacks, boolean timedOut) {
     private static final long LIMIT_MS = 5_000;
     private static final long POLL_INTERVAL_MS = 2;
 
@@ -42,6 +40,14 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
         }
     }
 
+    /** Why a probe guest failed. */
+    private record Failure(String why, boolean timedOut) {}
+
+    /** Creates the result of a probe that finished in time. */
+    public KvmSupport(boolean usable, boolean linux, String why, List<CpuTemplate> lacks) {
+        this(usable, linux, why, lacks, false);
+    }
+
     /** Creates a result with no missing CPU levels. */
     public KvmSupport(boolean usable, boolean linux, String why) {
         this(usable, linux, why, List.of());
@@ -54,7 +60,7 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
 
     /** Returns a warning if the probe timed out, so that KVM may work after all. Internal: not part of the supported API. */
     public Optional<String> timeoutWarning() {
-        return why != null && why.contains(TIMED_OUT)
+        return timedOut
                 ? Optional.of(why + ". The host may be overloaded, or its KVM hangs. This node runs no "
                         + (usable ? "Linux guests" : "guests")
                         + " on KVM until it restarts. Restart the node when the host is less busy")
@@ -69,18 +75,24 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     public static KvmSupport find(Path folder) {
         try {
             List<CpuTemplate> lacks = CpuTemplate.lackedBy(KvmSystem.shared().supportedCpuid());
-            String failure = run(PROBE, folder);
-            if (failure.isEmpty()) {
+            Failure failure = run(PROBE, folder);
+            if (failure == null) {
                 return new KvmSupport(true, true, "", lacks);
             }
-            String worse = run(TEST_GUEST, folder);
-            return worse.isEmpty()
+            Failure worse = run(TEST_GUEST, folder);
+            return worse == null
                     ? new KvmSupport(
                             true,
                             false,
-                            "this host's KVM cannot run instructions that the Linux kernel needs: " + failure,
-                            lacks)
-                    : none("this host's KVM cannot run even a minimal test guest: " + worse);
+                            "this host's KVM cannot run instructions that the Linux kernel needs: " + failure.why,
+                            lacks,
+                            failure.timedOut)
+                    : new KvmSupport(
+                            false,
+                            false,
+                            "this host's KVM cannot run even a minimal test guest: " + worse.why,
+                            List.of(),
+                            worse.timedOut);
         } catch (IOException e) {
             return none("cannot start the guest that probes KVM: " + e);
         } catch (RuntimeException e) {
@@ -88,8 +100,8 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
         }
     }
 
-    /** Runs a probe guest. Returns the reason for its failure, or an empty string on success. */
-    private static String run(Guest guest, Path folder) throws IOException {
+    /** Runs a probe guest. Returns null on success. */
+    private static Failure run(Guest guest, Path folder) throws IOException {
         Path kernel = folder.resolve(guest.kernel);
         Path log = guest.logIn(folder);
         try (InputStream in = KvmSupport.class.getResourceAsStream("/dev/stardust/hypervisor/guest/" + guest.kernel)) {
@@ -117,15 +129,15 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
         }
     }
 
-    private static String await(KvmMachine machine, Path log, String says) throws IOException {
+    private static Failure await(KvmMachine machine, Path log, String says) throws IOException {
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(LIMIT_MS);
         while (System.nanoTime() < deadline) {
             MachineStatus status = machine.statusNow();
             if (Files.exists(log) && Files.readString(log).endsWith(says)) {
-                return "";
+                return null;
             }
             if (status.phase() == Phase.ENDED || status.phase() == Phase.FAILED) {
-                return status.reason();
+                return new Failure(status.reason(), false);
             }
             try {
                 Thread.sleep(POLL_INTERVAL_MS);
@@ -134,6 +146,6 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
                 throw new IOException("interrupted", e);
             }
         }
-        return "the probe's guest" + TIMED_OUT + LIMIT_MS + " ms";
+        return new Failure("the probe's guest timed out after " + LIMIT_MS + " ms", true);
     }
 }

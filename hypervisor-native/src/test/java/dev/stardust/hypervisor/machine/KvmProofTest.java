@@ -47,7 +47,7 @@ class KvmProofTest {
         assertEquals(
                 "the KVM probe timed out after 20 s. The host may be overloaded, or its KVM hangs. This node runs no guests on"
                         + " KVM until it restarts. Restart the node when the host is less busy",
-                KvmSupport.none("the KVM probe timed out after 20 s")
+                new KvmSupport(false, false, "the KVM probe timed out after 20 s", List.of(), true)
                         .timeoutWarning()
                         .orElseThrow());
     }
@@ -55,7 +55,7 @@ class KvmProofTest {
     @Test
     void probeThatTimedOutIsRepeatedButOneThatFailedIsNot() {
         String script = "if mkdir \"$0\" 2>/dev/null; then echo \"$1\"; else echo 'true true '; fi";
-        String slow = "true false the probe's guest timed out after 5000 ms";
+        String slow = "true false the probe's guest timed out after 5000 ms\ntimed-out";
         assertEquals(
                 new KvmSupport(true, true, ""),
                 KvmProof.runPatiently(List.of("sh", "-c", script, folder + "/slow", slow), folder, 60));

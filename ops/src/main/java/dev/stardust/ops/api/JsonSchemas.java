@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.resource.DescribedAs;
 import dev.stardust.ops.resource.Needed;
 import dev.stardust.ops.resource.OneOf;
@@ -40,6 +41,7 @@ final class JsonSchemas {
         ObjectNode error = named.putObject(ERROR).put("type", "object");
         error.withObjectProperty("properties").set("code", reference("ErrorCode"));
         error.withObjectProperty("properties").set("message", type("string"));
+        error.withObjectProperty("properties").set("detail", schema(ErrorDetail.class, false));
         error.putArray("required").add("code").add("message");
         requests.stream().filter(Class::isRecord).forEach(request -> schema(request, true));
     }

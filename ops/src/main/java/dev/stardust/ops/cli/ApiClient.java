@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
@@ -241,7 +242,8 @@ public final class ApiClient {
             throw new CliException(
                     CliException.REFUSED,
                     "no node answers at " + address + ": start one with 'stardust up', or choose another with --node",
-                    e);
+                    e,
+                    ErrorDetail.Kind.NO_LISTENER.detail());
         } catch (ConnectionSetupException e) {
             throw new CliException(
                     CliException.REFUSED, "cannot reach the node at " + address + ": " + e.getMessage(), e);
@@ -251,10 +253,14 @@ public final class ApiClient {
                     "the TLS handshake with the node at " + address + " failed (" + e.getMessage()
                             + "): the node does not use TLS, or the authority.pem next to your token file belongs to"
                             + " another cluster",
-                    e);
+                    e,
+                    ErrorDetail.Kind.TLS_HANDSHAKE.detail());
         } catch (UnknownHostException e) {
             throw new CliException(
-                    CliException.REFUSED, "cannot resolve the host name in " + address + ": check --node");
+                    CliException.REFUSED,
+                    "cannot resolve the host name in " + address + ": check --node",
+                    null,
+                    ErrorDetail.Kind.UNKNOWN_HOST.detail());
         } catch (SocketTimeoutException e) {
             throw new CliException(
                     CliException.TIMEOUT, "the node at " + address + " did not respond in time: check its log", e);
@@ -312,11 +318,9 @@ public final class ApiClient {
         try {
             JsonNode error = JSON.readTree(body);
             if (error != null && error.hasNonNull("message")) {
-                String message = error.get("message").asText();
                 return status == HttpURLConnection.HTTP_UNAUTHORIZED
-                        ? CliException.ofRejectedToken(message)
-                        : new CliException(
-                                CliException.exitCodeOf(error.path("code").asText()), message);
+                        ? CliException.ofRejectedToken(error.get("message").asText())
+                        : CliException.of(error);
             }
         } catch (IOException e) {
             // Not a Stardust error body, so report the HTTP status.

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import java.io.IOException;
 
 /** A failure that the CLI prints as a one-line message, together with the exit code for scripts. */
@@ -16,7 +18,7 @@ public final class CliException extends RuntimeException {
     static final int REFUSED = 6;
 
     private final int exitCode;
-    private final boolean tokenRejected;
+    private final transient ErrorDetail detail;
 
     CliException(int exitCode, String message) {
         this(exitCode, message, null);
@@ -24,22 +26,43 @@ public final class CliException extends RuntimeException {
 
     /** A non-null {@code cause} marks a connection failure, which may succeed on retry. */
     CliException(int exitCode, String message, IOException cause) {
-        this(exitCode, message, cause, false);
+        this(exitCode, message, cause, ErrorDetail.Kind.OTHER.detail());
     }
 
-    private CliException(int exitCode, String message, IOException cause, boolean tokenRejected) {
+    CliException(int exitCode, String message, IOException cause, ErrorDetail detail) {
         super(message, cause);
         this.exitCode = exitCode;
-        this.tokenRejected = tokenRejected;
+        this.detail = detail;
+    }
+
+    /** Converts an error response or a failed job. */
+    static CliException of(JsonNode error) {
+        String message = error.path("message").asText();
+        return new CliException(
+                exitCodeOf(error.path("code").asText()),
+                message,
+                null,
+                error.hasNonNull("detail")
+                        ? ApiClient.read(error.get("detail"), ErrorDetail.class)
+                        : LegacyTexts.detail(message));
     }
 
     static CliException ofRejectedToken(String message) {
-        return new CliException(REFUSED, message, null, true);
+        return new CliException(REFUSED, message, null, ErrorDetail.Kind.TOKEN_REJECTED.detail());
+    }
+
+    /** Returns the exact cause, which is never null. Internal: not part of the supported API. */
+    public ErrorDetail detail() {
+        return detail;
+    }
+
+    boolean is(ErrorDetail.Kind kind) {
+        return detail.kind() == kind;
     }
 
     /** Whether the request itself is wrong, so that repeating it cannot help. */
     boolean isPermanent() {
-        return tokenRejected || exitCode == USAGE;
+        return is(ErrorDetail.Kind.TOKEN_REJECTED) || exitCode == USAGE;
     }
 
     /** Whether the node was unreachable or the connection broke. */

@@ -106,7 +106,7 @@ final class ClusterChecks {
                 return Finding.warning(
                         "copies",
                         single + "; replication from " + host.host() + " is stalled: " + host.problem(),
-                        (host.problem().contains("--copy-mibs")
+                        ((host.disabled() == null ? LegacyTexts.replicationDisabled(host) : host.disabled())
                                         ? "stardust up --copy-mibs 64"
                                         : "stardust down && stardust up")
                                 + "  # on " + host.host());

@@ -91,7 +91,7 @@ final class GuestProgram implements AgentCommand.Program {
             throw new IOException("interrupted", e);
         }
         String said = errors.toString(StandardCharsets.UTF_8).strip();
-        if (said.startsWith("usage: stardust-agent")) {
+        if (LegacyTexts.agentLacksOption(said)) {
             throw new TooOldException();
         }
         if (how.code() == 0 && how.error().isEmpty()) {

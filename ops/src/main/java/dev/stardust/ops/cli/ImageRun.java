@@ -153,9 +153,7 @@ final class ImageRun {
             warn(state.at("/result/changes/0/warning").textValue(), err);
         }
         if (state.path("state").asText().equals("failed")) {
-            throw new CliException(
-                    CliException.exitCodeOf(state.path("code").asText()),
-                    state.path("message").asText());
+            throw CliException.of(state);
         }
     }
 

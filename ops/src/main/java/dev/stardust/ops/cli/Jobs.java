@@ -64,10 +64,7 @@ public final class Jobs {
                     case "done" -> {
                         return job.path("result");
                     }
-                    case "failed" ->
-                        throw new CliException(
-                                CliException.exitCodeOf(job.path("code").asText()),
-                                job.path("message").asText());
+                    case "failed" -> throw CliException.of(job);
                     default -> sleepUntil(nextNs);
                 }
             }

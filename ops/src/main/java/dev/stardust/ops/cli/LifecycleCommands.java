@@ -189,7 +189,7 @@ final class LifecycleCommands {
             JsonNode there = client.tree(Vms.GET, null, "", vm);
             boolean revived = signal.matches(AT_ONCE)
                     && there.has("restart")
-                    && there.path("reason").asText().contains(" follows after ");
+                    && there.path("restartPending").asBoolean(LegacyTexts.restartPending(there));
             if (StoppedStates.has(there.path("state").asText()) && !revived) {
                 throw new CliException(CliException.CONFLICT, "VM " + vm + " is not running");
             }

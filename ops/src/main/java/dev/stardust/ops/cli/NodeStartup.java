@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Clusters;
@@ -148,7 +149,7 @@ final class NodeStartup {
             client.ask(Nodes.HOSTS, null);
             return false;
         } catch (CliException e) {
-            return e.getMessage().contains("waiting for a majority");
+            return e.is(ErrorDetail.Kind.NO_MAJORITY);
         }
     }
 }

@@ -1,13 +1,10 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.resource.Operation;
-import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.Resizes.Resized;
 import java.io.PrintWriter;
 import java.util.List;
-import java.util.Objects;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
@@ -17,9 +14,6 @@ import picocli.CommandLine.Spec;
 
 /** Base class for the commands that change a VM's size or devices. */
 abstract class ResizeCommand extends ResultCommand<Resized> {
-    private static final Pattern ADVICE =
-            Pattern.compile(Pattern.quote(Resizes.RESTART_ADVICE) + "(?: \\(add([\\w -]+)\\))?$");
-
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     String vm;
 
@@ -37,17 +31,13 @@ abstract class ResizeCommand extends ResultCommand<Resized> {
         try {
             return RunErrors.withOptionNames(() -> Jobs.result(client, operation, request, "", vm));
         } catch (CliException e) {
-            String message = withCommands(e.getMessage());
-            throw message.equals(e.getMessage()) ? e : new CliException(e.exitCode(), message);
+            throw e.is(ErrorDetail.Kind.RESTART_NEEDED) ? new CliException(e.exitCode(), withCommands(e)) : e;
         }
     }
 
     /** Appends the commands to paste to an error that asks for a restart. */
-    final String withCommands(String error) {
-        Matcher advice = ADVICE.matcher(error);
-        if (!advice.find()) {
-            return error;
-        }
+    final String withCommands(CliException error) {
+        String options = error.detail().options();
         String typed = command.root().commandLine().getParseResult().originalArgs().stream()
                 .map(ResizeCommand::quoted)
                 .collect(Collectors.joining(" "));
@@ -56,8 +46,8 @@ abstract class ResizeCommand extends ResultCommand<Resized> {
                         .flatMap(option -> command.findOption(option).originalStringValues().stream()
                                 .map(value -> " " + option + " " + quoted(value)))
                         .collect(Collectors.joining());
-        return error + ":\n  stardust stop " + target + " && stardust " + typed + Objects.toString(advice.group(1), "")
-                + " && stardust start " + target;
+        return error.getMessage() + ":\n  stardust stop " + target + " && stardust " + typed
+                + (options == null ? "" : " " + options) + " && stardust start " + target;
     }
 
     private static String quoted(String argument) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
@@ -136,7 +137,8 @@ final class UpCommand implements Callable<Integer> {
         try {
             client().ask(Nodes.JOIN, new Nodes.Join(target.address(), target.hasJoinToken() ? target.token() : null));
         } catch (CliException e) {
-            throw joinFailure(target, e);
+            // A connection failure concerns this host's node, not the target.
+            throw joinFailure(target, e.isConnectionFailure() ? new CliException(e.exitCode(), e.getMessage()) : e);
         }
         return self;
     }
@@ -176,10 +178,10 @@ final class UpCommand implements Callable<Integer> {
 
     private static CliException joinFailure(JoinTarget target, CliException cause) {
         String why = cause.getMessage();
-        if (why.startsWith("no node answers at " + target.address())) {
+        if (cause.is(ErrorDetail.Kind.NO_LISTENER)) {
             why =
                     "no node listens there. Run 'stardust up --bind auto' on that host, and use the command that it prints";
-        } else if (why.contains("TLS handshake") || why.contains("wrong or missing API token")) {
+        } else if (cause.is(ErrorDetail.Kind.TLS_HANDSHAKE) || cause.is(ErrorDetail.Kind.TOKEN_REJECTED)) {
             why =
                     "the token belongs to another cluster. Run 'stardust up' on that host, and use the command that it prints";
         }

@@ -123,7 +123,12 @@ final class ChunkReplicator implements AutoCloseable {
     private void copy(CopyPass pass, CopyEntry due) {
         try {
             if (bytesPerSecond == 0) {
-                report(due.at(0, "its node was started with --copy-mibs 0, which disables replication"));
+                report(new CopyEntry(
+                        due.epoch(),
+                        due.away(),
+                        0,
+                        "its node was started with --copy-mibs 0, which disables replication",
+                        true));
                 return;
             }
             single.anew();

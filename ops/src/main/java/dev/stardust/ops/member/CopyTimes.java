@@ -34,7 +34,9 @@ public final class CopyTimes {
      */
     public CopyEntry standing(CopyEntry told, CopyEntry due) {
         told.away().stream().filter(host -> !due.away().contains(host)).forEach(lived::add);
-        return told.away().stream().anyMatch(lived::contains) ? told.at(0, told.problem()) : told;
+        return told.away().stream().anyMatch(lived::contains)
+                ? new CopyEntry(told.epoch(), told.away(), 0, told.problem(), told.disabled())
+                : told;
     }
 
     /** Returns whether a host that the last pass skipped has returned and is down again. */

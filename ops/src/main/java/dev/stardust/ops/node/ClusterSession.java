@@ -3,6 +3,7 @@ package dev.stardust.ops.node;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
@@ -143,15 +144,22 @@ final class ClusterSession implements AutoCloseable {
                     .completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS)
                     .join();
         }
-        return currentMember()
-                .orElseThrow(() -> new ClusterException(
-                        ErrorCode.REFUSED,
-                        identity.cluster().isEmpty()
-                                ? "this node is in no cluster: run 'stardust up' to create one, or 'stardust up --join HOST --token TOKEN' to join one"
-                                : waitingForQuorum
-                                        ? "this node is waiting for a majority of the voters: start their nodes, or run 'stardust"
-                                                + " cluster recover' if they are permanently lost"
-                                        : "this node is still rejoining its cluster: try again in a few seconds"));
+        return currentMember().orElseThrow(this::notAMember);
+    }
+
+    private ClusterException notAMember() {
+        if (waitingForQuorum && !identity.cluster().isEmpty()) {
+            return ClusterException.detailed(
+                    ErrorCode.REFUSED,
+                    "this node is waiting for a majority of the voters: start their nodes, or run 'stardust"
+                            + " cluster recover' if they are permanently lost",
+                    ErrorDetail.Kind.NO_MAJORITY.detail());
+        }
+        return new ClusterException(
+                ErrorCode.REFUSED,
+                identity.cluster().isEmpty()
+                        ? "this node is in no cluster: run 'stardust up' to create one, or 'stardust up --join HOST --token TOKEN' to join one"
+                        : "this node is still rejoining its cluster: try again in a few seconds");
     }
 
     /** Rejoins the node's cluster. Without a quorum, it returns and leaves the node waiting for one. */

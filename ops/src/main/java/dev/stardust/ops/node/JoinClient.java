@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
@@ -83,16 +84,22 @@ interface JoinClient {
                     .filter(known -> known.exitCode() == e.exitCode())
                     .findFirst()
                     .orElse(ErrorCode.INTERNAL);
-            throw new ClusterException(
-                    code,
-                    e.getMessage().contains("API token")
-                            ? "cannot join: the cluster has a different API token than this node. Run 'stardust cluster"
-                                    + " token' on a member and pass its output with --token. For a cluster without TLS, copy a"
-                                    + " member's token file to this node and restart the node"
-                            : e.getMessage()
-                                    .replaceFirst(
-                                            "(check|start one with .*) --node$",
-                                            "MEMBER must be the host:port of a member's API, such as 10.0.0.1:7700"));
+            if (e.detail().kind() == ErrorDetail.Kind.TOKEN_REJECTED) {
+                throw new ClusterException(
+                        code,
+                        "cannot join: the cluster has a different API token than this node. Run 'stardust cluster"
+                                + " token' on a member and pass its output with --token. For a cluster without TLS, copy a"
+                                + " member's token file to this node and restart the node");
+            }
+            // The client's advice to change --node does not apply to the member's address.
+            String message =
+                    switch (e.detail().kind()) {
+                        case NO_LISTENER, UNKNOWN_HOST ->
+                            e.getMessage().substring(0, e.getMessage().lastIndexOf(": ") + 2)
+                                    + "MEMBER must be the host:port of a member's API, such as 10.0.0.1:7700";
+                        default -> e.getMessage();
+                    };
+            throw ClusterException.detailed(code, message, e.detail());
         }
     }
 

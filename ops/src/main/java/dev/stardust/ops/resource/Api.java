@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.protocol.ErrorDetail;
 
 /** Definitions that all operations of the HTTP API share: the JSON mapper, jobs and the dry-run parameter. */
 public final class Api {
@@ -44,6 +45,7 @@ public final class Api {
      * @param code the error code, or empty
      * @param message the error message, or empty
      * @param result the operation's response; a partial result while the job runs
+     * @param detail the exact cause of some errors; else missing
      */
     public record JobState(
             String job,
@@ -52,7 +54,13 @@ public final class Api {
             Long total,
             String code,
             String message,
-            @DescribedAs(Object.class) JsonNode result) {}
+            @DescribedAs(Object.class) JsonNode result,
+            ErrorDetail detail) {
+        /** The state of a job without the exact cause of an error. */
+        public JobState(String job, String state, Long done, Long total, String code, String message, JsonNode result) {
+            this(job, state, done, total, code, message, result, null);
+        }
+    }
 
     /**
      * One row in the list of a node's jobs.

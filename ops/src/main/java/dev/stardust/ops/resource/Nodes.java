@@ -99,8 +99,14 @@ public final class Nodes {
      * The progress of a host that has not finished replicating its chunks to other hosts.
      *
      * @param problem why replication is stalled, or empty
+     * @param disabled true if the host's settings disable replication; else missing
      */
-    public record Copying(String host, int percent, String problem) {}
+    public record Copying(String host, int percent, String problem, Boolean disabled) {
+        /** The progress of a host that may replicate. */
+        public Copying(String host, int percent, String problem) {
+            this(host, percent, problem, null);
+        }
+    }
 
     /**
      * The number of chunks that have only one replica on a live host.

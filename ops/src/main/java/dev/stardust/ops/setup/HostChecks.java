@@ -32,7 +32,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /** Checks this host for {@code stardust doctor}. A running node runs the checks itself, with its own privileges. */
 public final class HostChecks {
@@ -189,17 +188,21 @@ public final class HostChecks {
         Function<List<String>, String> rules =
                 command -> listings.computeIfAbsent(command, programs).orElse("");
         NetworkInterface device = NetworkInterface.getByInetAddress(InetAddress.getByName(settings.bind()));
-        List<Finding> findings = Stream.of(
-                        config.isLoopback()
-                                ? ""
-                                : FirewallCheck.ofNode(
-                                        device == null ? "any" : device.getName(), settings.portBase(), rules),
-                        bridged ? FirewallCheck.ofNat(HostProbes.bridge(settings.portBase()), rules) : "")
-                .filter(problem -> !problem.isEmpty())
-                .map(problem -> problem.split(FirewallCheck.FIX, 2))
+        List<FirewallCheck.Problem> problems = new ArrayList<>();
+        if (!config.isLoopback()) {
+            FirewallCheck.ofNode(device == null ? "any" : device.getName(), settings.portBase(), rules)
+                    .ifPresent(problems::add);
+        }
+        if (bridged) {
+            FirewallCheck.natProblem(HostProbes.bridge(settings.portBase()), rules)
+                    .ifPresent(problems::add);
+        }
+        List<Finding> findings = problems.stream()
                 // Only a warning: a rule that the check cannot evaluate, such as one for a source address, may accept.
-                .map(parts ->
-                        Finding.warning("firewall", parts[0], "sudo " + parts[1].replaceAll("; | && ", " && sudo ")))
+                .map(problem -> Finding.warning(
+                        "firewall",
+                        problem.text(),
+                        "sudo " + String.join(" && ", problem.commands()).replace(" && ", " && sudo ")))
                 .toList();
         if (listings.values().stream().allMatch(Optional::isEmpty)) {
             return List.of(Finding.warning(

@@ -66,6 +66,9 @@ class ClusterChecksTest {
         assertEquals(
                 List.of("copies: stardust up --copy-mibs 64"),
                 cluster("a", 3, 5, new Nodes.Copying("a", 0, "--copy-mibs is 0")));
+        assertEquals(
+                List.of("copies: stardust up --copy-mibs 64"),
+                cluster("a", 3, 5, new Nodes.Copying("a", 0, "reworded", true)));
     }
 
     @Test

@@ -71,7 +71,10 @@ class HostChecksTest {
         expect(
                 "warning",
                 "stardust down",
-                checks.kvm(new Hypervisors(KvmSupport.none("the probe timed out after 20 s"), QEMU), device));
+                checks.kvm(
+                        new Hypervisors(
+                                new KvmSupport(false, false, "the probe timed out after 20 s", List.of(), true), QEMU),
+                        device));
         expect("ok", "", checks.kvm(new Hypervisors(KVM, QEMU), device));
         expect("ok", "", checks(Map.of("hypervisor", "qemu")).kvm(new Hypervisors(unfit, QEMU), device));
     }

@@ -19,6 +19,9 @@ import java.util.Set;
  * rolling {@link Update}, which can roll back if a VM fails.
  */
 final class DeploymentSteps {
+    /** A failed VM. The text starts with its name. */
+    private record Failure(ErrorCode code, String text) {}
+
     /** Limits on the number and length of reported failures, so that the report fits in one message. */
     private static final int MAX_FAILURES = 20;
 
@@ -60,7 +63,7 @@ final class DeploymentSteps {
 
     private final List<DeploymentPlan.Step> steps;
     private final Set<HostRequest> pending = new HashSet<>();
-    private final List<VmReply> failures = new ArrayList<>();
+    private final List<Failure> failures = new ArrayList<>();
     private final Deque<HostRequest> waiting = new ArrayDeque<>();
     private final Set<DeploymentPlan.Step> changed = new LinkedHashSet<>();
     private final List<String> notRolledBack = new ArrayList<>();
@@ -116,8 +119,7 @@ final class DeploymentSteps {
                     .count();
             return next();
         }
-        String[] parts = failure.split(": ", 2);
-        failures.add(VmReply.failed(parts[0], ErrorCode.REFUSED, parts[1]));
+        failures.add(new Failure(ErrorCode.REFUSED, failure));
         phase = changed.isEmpty() ? Phase.STARTING : Phase.CHANGING;
         return next();
     }
@@ -131,7 +133,7 @@ final class DeploymentSteps {
             notRolledBack.add(order.step().vm());
         }
         if (phase != Phase.REMOVING && !reply.ok()) {
-            failures.add(reply);
+            failures.add(new Failure(reply.code(), reply.vm() + ": " + reply.message()));
             waiting.clear();
         } else if (phase != Phase.REMOVING && phase != Phase.GOING_BACK) {
             done++;
@@ -259,7 +261,7 @@ final class DeploymentSteps {
 
     /** Returns the first VM that failed and why, in one line. */
     String firstFailure() {
-        return brief(failures.get(0).vm() + ": " + failures.get(0).message());
+        return brief(failures.get(0).text());
     }
 
     /** Whether changed VMs are being rolled back or new ones removed. */
@@ -334,8 +336,8 @@ final class DeploymentSteps {
     /** Returns the error message, with one line for each failed VM. */
     String message() {
         List<String> lines = new ArrayList<>();
-        for (VmReply failure : failures.subList(0, Math.min(failures.size(), MAX_FAILURES))) {
-            String text = failure.vm() + ": " + failure.message();
+        for (Failure failure : failures.subList(0, Math.min(failures.size(), MAX_FAILURES))) {
+            String text = failure.text();
             lines.add(text.length() > MAX_FAILURE_LENGTH ? text.substring(0, MAX_FAILURE_LENGTH) + "..." : text);
         }
         if (failures.size() > MAX_FAILURES) {

@@ -142,7 +142,7 @@ public final class Leader {
                         throw new ClusterException(ErrorCode.TIMEOUT, lost.apply(false));
                     }
                     if (progress.ended() && progress.code() != null) {
-                        throw new ClusterException(progress.code(), progress.message());
+                        throw ClusterException.detailed(progress.code(), progress.message(), progress.detail());
                     }
                     listener.accept(progress);
                     if (progress.ended()) {

@@ -3,6 +3,7 @@ package dev.stardust.scheduler.actor;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -205,7 +206,12 @@ final class ResizeExecutor {
                 })
                 .thenRun(() -> {
                     if (!result.reply().ok()) {
-                        throw new ClusterException(result.reply().code(), failure(result));
+                        boolean restartHelps = !result.needsRestart().isEmpty()
+                                && resize.wanted().passing() == null;
+                        throw ClusterException.detailed(
+                                result.reply().code(),
+                                failure(result),
+                                restartHelps ? ErrorDetail.Kind.RESTART_NEEDED.detail() : null);
                     }
                     progress.accept(Scheduler.Progress.soFar(1, 1, String.join("\n", result.steps())));
                 });

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
@@ -93,9 +94,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
      * @param total the number of VMs in the request
      * @param code the error code, or null if nothing failed
      * @param message the error message, for the user
+     * @param detail the exact cause of the error, or null
      */
-    public record Progress(boolean known, boolean ended, int done, int total, ErrorCode code, String message)
+    public record Progress(
+            boolean known, boolean ended, int done, int total, ErrorCode code, String message, ErrorDetail detail)
             implements ClusterMessage {
+        /** Creates a progress without the exact cause of an error. */
+        public Progress(boolean known, boolean ended, int done, int total, ErrorCode code, String message) {
+            this(known, ended, done, total, code, message, null);
+        }
+
         static Progress soFar(int done, int total) {
             return soFar(done, total, "");
         }
@@ -108,7 +116,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         private Progress ended(Throwable failure) {
             return failure == null
                     ? new Progress(true, true, done, total, null, message)
-                    : new Progress(true, true, done, total, Scheduler.code(failure), Causes.text(failure));
+                    : new Progress(
+                            true,
+                            true,
+                            done,
+                            total,
+                            Scheduler.code(failure),
+                            Causes.text(failure),
+                            Causes.of(failure) instanceof ClusterException e ? e.detail() : null);
         }
     }
 

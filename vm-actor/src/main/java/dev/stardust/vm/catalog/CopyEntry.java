@@ -12,10 +12,16 @@ import java.util.Set;
  * @param away ring members that were not alive at the time
  * @param percent 100 only when every replica is complete
  * @param problem why replication is stalled, or empty
+ * @param disabled true if the host's settings disable replication; otherwise null
  */
-public record CopyEntry(long epoch, Set<String> away, int percent, String problem) {
+public record CopyEntry(long epoch, Set<String> away, int percent, String problem, Boolean disabled) {
     public CopyEntry {
         away = Set.copyOf(away);
+    }
+
+    /** Creates the entry of a host that may replicate. */
+    public CopyEntry(long epoch, Set<String> away, int percent, String problem) {
+        this(epoch, away, percent, problem, null);
     }
 
     /** Returns the replication task for the current ring and live hosts, at 0 percent. */

@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VmLimits;
@@ -126,10 +127,11 @@ public final class SizeEdits {
             options += " --max-memory " + vm.memoryMib() + "MiB";
         }
         if (!exceeded.isEmpty()) {
-            throw new ClusterException(
+            throw ClusterException.detailed(
                     ErrorCode.CONFLICT,
                     "cannot update VM " + vm.name() + ": it would exceed its " + String.join(" and ", exceeded) + ". "
-                            + ResizeEntry.RESTART_ADVICE + " (add" + options + ")");
+                            + ResizeEntry.RESTART_ADVICE + " (add" + options + ")",
+                    new ErrorDetail(ErrorDetail.Kind.RESTART_NEEDED, options.strip()));
         }
         return shaped(vm, had.toBuilder().maxCpus(maxCpus).maxMemoryMib(maxMib).build());
     }

@@ -137,10 +137,7 @@ public record SnapshotEntry(
 
     /** Whether the snapshot has that mark. */
     public boolean has(String mark) {
-        // Older versions set no marks; their automatic snapshots are known by the message.
-        boolean olderAutomatic = spec.id() == null
-                && message != null
-                && (message.startsWith("before it went back to ") || message.startsWith("left behind on "));
+        boolean olderAutomatic = spec.id() == null && LegacySnapshots.isAutomatic(message);
         return (marks != null && marks.contains(mark)) || (olderAutomatic && mark.equals(AUTOMATIC));
     }
 

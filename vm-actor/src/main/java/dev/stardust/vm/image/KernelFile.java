@@ -2,11 +2,14 @@ package dev.stardust.vm.image;
 
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.KernelKind;
+import dev.stardust.hypervisor.boot.KernelKind.Format;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * A kernel in the form in which it is stored: decompressed if both hypervisors can boot that form, otherwise unchanged.
@@ -17,10 +20,6 @@ import java.util.Optional;
  * @param original the bzImage that was converted, or null
  */
 public record KernelFile(String version, Path file, boolean unpacked, Path original) {
-    private static final String BZ_IMAGE = "bzImage";
-    private static final String ELF = "64-bit ELF kernel";
-    private static final String PVH = "with PVH entry";
-
     /** Describes a kernel without its original. */
     public KernelFile(String version, Path file, boolean unpacked) {
         this(version, file, unpacked, null);
@@ -41,7 +40,7 @@ public record KernelFile(String version, Path file, boolean unpacked, Path origi
         }
         if (KernelImage.startsAsElf(begin, begin.length)) {
             requireSize(source, size, KernelImage.MAX_BYTES);
-            requireKind(source, ELF);
+            requireFormat(source, Format.ELF_WITH_PVH, Format.ELF_WITHOUT_PVH);
             return new KernelFile(KernelImage.versionOfElf(source).orElse(""), source, false);
         }
         requireSize(source, size, KernelImage.MAX_PACKED_BYTES);
@@ -50,7 +49,7 @@ public record KernelFile(String version, Path file, boolean unpacked, Path origi
             throw new BadKernelException(
                     source + " is not a Linux kernel for x86-64: specify a bzImage (vmlinuz) or an ELF file (vmlinux)");
         }
-        requireKind(source, BZ_IMAGE);
+        requireFormat(source, Format.BZ_IMAGE);
         String version = image.version().orElse("");
         Optional<Path> elf = image.isUnpackable() ? unpacked(source, image, folder) : Optional.empty();
         return new KernelFile(version, elf.orElse(source), elf.isPresent(), elf.isPresent() ? source : null);
@@ -64,7 +63,7 @@ public record KernelFile(String version, Path file, boolean unpacked, Path origi
         } catch (BadKernelException e) {
             throw new BadKernelException(source + ": " + e.getMessage(), e);
         }
-        if (kinds(elf).contains(PVH)) {
+        if (formats(elf).contains(Format.ELF_WITH_PVH)) {
             return Optional.of(elf);
         }
         Files.delete(elf);
@@ -78,15 +77,15 @@ public record KernelFile(String version, Path file, boolean unpacked, Path origi
         }
     }
 
-    private static void requireKind(Path source, String kind) throws BadKernelException {
-        if (!kinds(source).contains(kind)) {
+    private static void requireFormat(Path source, Format... accepted) throws BadKernelException {
+        if (Stream.of(accepted).noneMatch(formats(source)::contains)) {
             throw new BadKernelException(source + " is not a Linux kernel for x86-64");
         }
     }
 
-    private static String kinds(Path file) throws BadKernelException {
+    private static Set<Format> formats(Path file) throws BadKernelException {
         try {
-            return String.join("; ", KernelKind.of(file));
+            return KernelKind.formats(file);
         } catch (BootException e) {
             throw new BadKernelException(e.getMessage(), e);
         }

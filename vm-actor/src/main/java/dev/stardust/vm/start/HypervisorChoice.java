@@ -147,7 +147,7 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Map<String, Hyp
      */
     public static boolean isLinux(Path kernel) {
         try {
-            return KernelKind.of(kernel).stream().anyMatch(kind -> kind.startsWith("Linux"));
+            return KernelKind.formats(kernel).contains(KernelKind.Format.BZ_IMAGE);
         } catch (BootException e) {
             return false;
         }

@@ -83,7 +83,7 @@ class HypervisorsTest {
 
     private static Hypervisors afterTimeout() {
         return new Hypervisors(
-                KvmSupport.none("the KVM probe timed out after 20 s"),
+                new KvmSupport(false, false, "the KVM probe timed out after 20 s", List.of(), true),
                 host("none", true).qemu());
     }
 

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
@@ -14,8 +15,8 @@ import java.util.function.Function;
  * reads the rules and never changes them. Internal: not part of the supported API.
  */
 public final class FirewallCheck {
-    /** Separates a problem from its commands, which are separated by "; ". */
-    public static final String FIX = "; allow this traffic with: ";
+    /** Traffic that the firewall drops, and the commands that allow it. */
+    public record Problem(String text, List<String> commands) {}
 
     private static final String FIREWALLD = "inet firewalld";
     private static final List<String> LIST_IPTABLES = List.of("iptables-save");
@@ -43,13 +44,18 @@ public final class FirewallCheck {
         return ofNat(bridge, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES));
     }
 
+    /** Like {@link #ofNat(String, Function)}, with the commands separate from the text. */
+    public static Optional<Problem> natProblem(String bridge, Function<List<String>, String> output) {
+        return new FirewallCheck(bridge, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES)).checkNat();
+    }
+
     /** Checks the traffic between guests on an existing host bridge, which the firewall sees with br_netfilter. */
     public static String ofBridge(String bridge, Function<List<String>, String> output) {
         return ofBridge(bridge, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES));
     }
 
     /** Checks the traffic from other hosts to a node's three TCP ports and its UDP port on a network interface. */
-    public static String ofNode(String device, int portBase, Function<List<String>, String> output) {
+    public static Optional<Problem> ofNode(String device, int portBase, Function<List<String>, String> output) {
         Map<String, Packet> packets = new LinkedHashMap<>();
         for (int port = portBase; port <= portBase + 3; port++) {
             String protocol = port < portBase + 3 ? "tcp" : "udp";
@@ -59,20 +65,30 @@ public final class FirewallCheck {
     }
 
     static String ofNat(String bridge, String iptables, String nftables) {
+        return describe(new FirewallCheck(bridge, iptables, nftables).checkNat());
+    }
+
+    private Optional<Problem> checkNat() {
         Map<String, Packet> packets = new LinkedHashMap<>();
         packets.put("DHCP requests from guests", Packet.dhcp(bridge));
         packets.put("DNS requests from guests", Packet.dns(bridge));
         packets.put("outgoing traffic from guests", Packet.outward(bridge));
         packets.put("traffic to published ports", Packet.inward(bridge));
-        return new FirewallCheck(bridge, iptables, nftables).check(packets);
+        return check(packets);
     }
 
     static String ofBridge(String bridge, String iptables, String nftables) {
-        return new FirewallCheck(bridge, iptables, nftables)
-                .check(Map.of("traffic between machines on the bridge " + bridge, Packet.between(bridge)));
+        return describe(new FirewallCheck(bridge, iptables, nftables)
+                .check(Map.of("traffic between machines on the bridge " + bridge, Packet.between(bridge))));
     }
 
-    private String check(Map<String, Packet> packets) {
+    private static String describe(Optional<Problem> found) {
+        return found.map(problem ->
+                        problem.text() + "; allow this traffic with: " + String.join("; ", problem.commands()))
+                .orElse("");
+    }
+
+    private Optional<Problem> check(Map<String, Packet> packets) {
         Set<String> dropped = new LinkedHashSet<>();
         Set<String> commands = new TreeSet<>();
         packets.forEach((what, packet) -> tables.forEach(table -> table.values().stream()
@@ -85,8 +101,9 @@ public final class FirewallCheck {
                                     : command(packet, chain, table.keySet()));
                 })));
         return dropped.isEmpty()
-                ? ""
-                : "the firewall of this host drops " + String.join(", ", dropped) + FIX + String.join("; ", commands);
+                ? Optional.empty()
+                : Optional.of(new Problem(
+                        "the firewall of this host drops " + String.join(", ", dropped), List.copyOf(commands)));
     }
 
     private static String openPort(Packet packet, Chain chain, Set<String> names) {

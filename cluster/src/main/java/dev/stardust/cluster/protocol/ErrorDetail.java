@@ -1,0 +1,49 @@
+package dev.stardust.cluster.protocol;
+
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonValue;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/**
+ * The exact cause of an error, for a caller that must tell it from others with the same {@link ErrorCode}. Internal: not
+ * part of the supported API.
+ *
+ * @param options for {@code RESTART_NEEDED}, the command-line options that the repeated request needs; otherwise null
+ */
+public record ErrorDetail(Kind kind, @JsonInclude(JsonInclude.Include.NON_NULL) String options) {
+    /** The causes. They are sent as their lower-case names. */
+    public enum Kind {
+        /** No node listens at the address. */
+        NO_LISTENER,
+        /** The host name of the address cannot be resolved. */
+        UNKNOWN_HOST,
+        TLS_HANDSHAKE,
+        TOKEN_REJECTED,
+        /** The node cannot rejoin its cluster until a majority of the voters runs. */
+        NO_MAJORITY,
+        /** The change is possible only while the VM is stopped. */
+        RESTART_NEEDED,
+        /** Any other cause, such as one that a newer version reports. */
+        OTHER;
+
+        /** Returns the detail that has only this kind. */
+        public ErrorDetail detail() {
+            return new ErrorDetail(this, null);
+        }
+
+        @JsonValue
+        String label() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+
+        @JsonCreator
+        static Kind labelled(String label) {
+            return Stream.of(values())
+                    .filter(kind -> kind.label().equals(label))
+                    .findFirst()
+                    .orElse(OTHER);
+        }
+    }
+}
