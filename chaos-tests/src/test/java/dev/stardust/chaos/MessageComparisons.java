@@ -52,7 +52,7 @@ final class MessageComparisons {
             "the demo checks what users see",
             List.of("Checker: "),
             "PENDING",
-            List.of("BootCheck: ", "SleepSequence: ", "RequestDescriptions: "));
+            List.of("SleepSequence: "));
 
     private static final String MESSAGE = "(?:Causes\\.text\\([\\w.()]*\\)|\"(?:message|reason)\"\\)\\.asText\\(\\)"
             + "|\\b(?:getMessage|message|reason|problem|why|error|failure|detail|said|event\\.text)(?:\\(\\))?)";

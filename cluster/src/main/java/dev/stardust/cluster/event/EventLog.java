@@ -89,7 +89,16 @@ public final class EventLog implements AutoCloseable {
     }
 
     /** Records an event that {@code by} caused, about the VM with {@code vmId} unless that is null. */
-    public synchronized void add(String kind, String name, String text, String by, String vmId) {
+    public void add(String kind, String name, String text, String by, String vmId) {
+        append(kind, name, text, by, vmId, null);
+    }
+
+    /** Records an API request. A VM may have no id yet. Internal: not part of the supported API. */
+    public void addRequest(String name, String text, String by, String vmId, boolean aboutVm) {
+        append("request", name, text, by, vmId, aboutVm);
+    }
+
+    private synchronized void append(String kind, String name, String text, String by, String vmId, Boolean aboutVm) {
         Happening event = new Happening(
                 last() + 1,
                 clockMs.getAsLong(),
@@ -97,7 +106,8 @@ public final class EventLog implements AutoCloseable {
                 cut(name, LONGEST_NAME),
                 cut(text, LONGEST_TEXT),
                 cut(by, LONGEST_NAME),
-                vmId);
+                vmId,
+                aboutVm);
         keep(event);
         writer.offer(() -> write(event));
     }

@@ -10,6 +10,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * @param name the name of the object that the event is about, or empty
  * @param by who requested the action, or empty
  * @param vmId the id of the VM that the event is about, or null
+ * @param aboutVm whether the name in a request is that of a VM; null for other kinds, and in events of older versions
  */
 public record Happening(
         long number,
@@ -18,7 +19,13 @@ public record Happening(
         String name,
         String text,
         String by,
-        @JsonInclude(JsonInclude.Include.NON_NULL) String vmId) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String vmId,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean aboutVm) {
+    /** An event that is not a request. */
+    public Happening(long number, long atMs, String kind, String name, String text, String by, String vmId) {
+        this(number, atMs, kind, name, text, by, vmId, null);
+    }
+
     /** An event without a VM id. */
     public Happening(long number, long atMs, String kind, String name, String text, String by) {
         this(number, atMs, kind, name, text, by, null);

@@ -275,12 +275,11 @@ public final class ApiServer implements AutoCloseable {
     private static void fail(Context ctx, Throwable e) {
         ClusterException failure = Failures.toClusterException(e);
         ctx.status(Failures.httpStatus(failure.code()));
-        respond(
-                ctx,
-                JsonNodeFactory.instance
-                        .objectNode()
-                        .put("code", failure.code().name())
-                        .put("message", failure.getMessage()));
+        ObjectNode error = JsonNodeFactory.instance
+                .objectNode()
+                .put("code", failure.code().name())
+                .put("message", failure.getMessage());
+        respond(ctx, failure.detail() == null ? error : error.set("detail", Api.JSON.valueToTree(failure.detail())));
     }
 
     private static String rootMessage(Throwable e) {

@@ -103,7 +103,15 @@ public final class Job {
     Api.JobState snapshot() {
         // The state is read first: a job seen as done has its final result.
         String now = state;
-        return new Api.JobState(id, now, done, total, code, message, Api.JSON.valueToTree(result));
+        return new Api.JobState(
+                id,
+                now,
+                done,
+                total,
+                code,
+                message,
+                Api.JSON.valueToTree(result),
+                refusal == null ? null : refusal.detail());
     }
 
     Api.JobSummary summary() {

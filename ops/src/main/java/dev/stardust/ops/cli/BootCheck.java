@@ -39,12 +39,28 @@ final class BootCheck {
         }
         List<Finding> findings = new ArrayList<>();
         if (host.hypervisors().kvm().usable()) {
-            findings.add(judge("kvm", boot("kvm")));
+            findings.add(check("kvm"));
         }
         if (host.hypervisors().qemu().usable()) {
-            findings.add(judge("qemu", boot("qemu")));
+            findings.add(check("qemu"));
         }
         return findings;
+    }
+
+    private Finding check(String hypervisor) {
+        String failure = boot(hypervisor);
+        return !failure.isEmpty() && isDrained()
+                ? Finding.warning("boot-" + hypervisor, "not checked: " + failure, "stardust node ready " + host.name())
+                : judge(hypervisor, failure);
+    }
+
+    private boolean isDrained() {
+        try {
+            client.ask(Nodes.DRAINING, null, host.name());
+            return true;
+        } catch (CliException notDrained) {
+            return false;
+        }
     }
 
     /** @param failure why Linux did not boot, or an empty string if it did */
@@ -52,9 +68,6 @@ final class BootCheck {
         String check = "boot-" + hypervisor;
         if (failure.isEmpty()) {
             return Finding.ok(check, "Linux boots and runs a command");
-        }
-        if (failure.contains("drain")) {
-            return Finding.warning(check, "not checked: " + failure, "stardust node ready " + host.name());
         }
         if (hypervisor.equals("qemu")) {
             boolean emulated = host.hypervisors().qemu().accelerator().equals("tcg");

@@ -104,7 +104,8 @@ public record ClusterStatus(Supplier<Member> node) {
                 .map(host -> {
                     CopyEntry told = picture.find(Kind.COPIES, host)
                             .orElse(due.at(0, "its Stardust version does not replicate chunks: upgrade it"));
-                    return new Nodes.Copying(picture.hostName(host), told.percentOf(due), told.problem());
+                    return new Nodes.Copying(
+                            picture.hostName(host), told.percentOf(due), told.problem(), told.disabled());
                 })
                 .filter(host -> host.percent() < 100)
                 .toList();

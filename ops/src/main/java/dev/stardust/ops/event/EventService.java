@@ -10,9 +10,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -49,6 +51,7 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
         return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new))
                 .thenApply(done -> {
                     List<Upkeep.Event> events = new ArrayList<>();
+                    Set<Upkeep.Event> vmRequests = new HashSet<>();
                     List<String> silent = new ArrayList<>();
                     boolean more = false;
                     for (String host : pages.keySet()) {
@@ -59,11 +62,20 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
                         }
                         known.put(host, new EventCursor.Position(page.upTo(), 0));
                         more |= cursor != null && page.events().size() == EventDesk.PAGE;
-                        page.events().forEach(event -> events.add(describe(event, picture.hostName(host))));
+                        for (Happening event : page.events()) {
+                            Upkeep.Event described = describe(event, picture.hostName(host));
+                            events.add(described);
+                            if (event.aboutVm() == null ? LegacyEvents.isVmRequest(event) : event.aboutVm()) {
+                                vmRequests.add(described);
+                            }
+                        }
                     }
                     events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
                     return new Upkeep.Events(
-                            markEarlierVms(events, member.catalog().now()), EventCursor.format(known), more, silent);
+                            markEarlierVms(events, vmRequests, member.catalog().now()),
+                            EventCursor.format(known),
+                            more,
+                            silent);
                 });
     }
 
@@ -71,7 +83,8 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
      * Marks the events of removed VMs whose names are in use again. A request without an id, such as the request that
      * creates a VM, belongs to the same VM as the next event with that name.
      */
-    static List<Upkeep.Event> markEarlierVms(List<Upkeep.Event> oldestFirst, Picture picture) {
+    static List<Upkeep.Event> markEarlierVms(
+            List<Upkeep.Event> oldestFirst, Set<Upkeep.Event> vmRequests, Picture picture) {
         List<Upkeep.Event> marked = new ArrayList<>(oldestFirst);
         Map<String, Boolean> earlier = new HashMap<>();
         for (int i = marked.size() - 1; i >= 0; i--) {
@@ -79,7 +92,7 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
             String name = event.name();
             if (event.kind().equals("vm") || event.vmId() != null) {
                 earlier.put(name, picture.vms().containsKey(name) && !Objects.equals(event.vmId(), picture.idOf(name)));
-            } else if (!event.kind().equals("request") || !RequestDescriptions.isAboutVm(event.text(), name)) {
+            } else if (!vmRequests.contains(event)) {
                 continue;
             }
             if (earlier.getOrDefault(name, false)) {

@@ -49,31 +49,17 @@ public final class RequestDescriptions {
             Map.entry(Deployments.REMOVE, "remove deployment %s"),
             Map.entry(Distribution.DESCRIBE, "publish image %s"),
             Map.entry(Distribution.PULL, "pull a published image"),
-            Map.entry(GuestGc.INIT, "prepare VM %s for garbage collection"),
-            Map.entry(GuestGc.COLLECT, "collect garbage in VM %s"),
-            Map.entry(Guests.BEGIN, "run a command in VM %s, or attach to it"),
-            Map.entry(Guests.SIGNAL, "send a signal to VM %s"),
-            Map.entry(Guests.COPY, "copy a file to or from VM %s"),
             Map.entry(Images.TAG, "tag image %s"),
             Map.entry(Images.IMPORT, "import an image"),
             Map.entry(Images.PULL, "pull an image"),
             Map.entry(Images.PUSH, "push image %s"),
-            Map.entry(Images.COMMIT, "create an image from VM %s"),
             Map.entry(Images.ARCHIVE, "save image %s to a file"),
             Map.entry(Images.REMOVE, "remove image %s"),
             Map.entry(Images.IMPORT_KERNEL, "import a kernel"),
             Map.entry(Images.SET_DEFAULT_KERNEL, "make kernel %s the default"),
-            Map.entry(Images.SET_KERNEL, "change the kernel of VM %s"),
             Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
             Map.entry(Images.SAVE_BASE, "save a base"),
             Map.entry(Images.REMOVE_BASE, "remove base %s"),
-            Map.entry(Memories.MARK, "mark a persistent region of VM %s"),
-            Map.entry(Memories.UNMARK, "unmark a persistent region of VM %s"),
-            Map.entry(Memories.COMPACT, "compact the persistent regions of VM %s"),
-            Map.entry(Memories.SAVE, "save the persistent memory of VM %s"),
-            Map.entry(Memories.CHECKPOINT, "create a memory checkpoint of VM %s"),
-            Map.entry(Memories.REMOVE_CHECKPOINT, "remove a memory checkpoint of VM %s"),
-            Map.entry(Memories.ROLL_BACK, "roll back the persistent memory of VM %s"),
             Map.entry(Nodes.INIT, "create a cluster"),
             Map.entry(Nodes.JOIN, "join a cluster"),
             Map.entry(Nodes.ADMIT, "admit a host"),
@@ -81,16 +67,9 @@ public final class RequestDescriptions {
             Map.entry(Nodes.READY, "cancel the drain of host %s"),
             Map.entry(Nodes.REMOVE, "remove host %s"),
             Map.entry(Nodes.LEAVE, "leave the cluster"),
-            Map.entry(Resizes.UPDATE, "resize VM %s"),
-            Map.entry(Resizes.ADD_DEVICE, "add a device to VM %s"),
-            Map.entry(Resizes.REMOVE_DEVICE, "remove a device from VM %s"),
             Map.entry(SecureBoot.TRUST, "trust a Secure Boot certificate"),
             Map.entry(SecureBoot.ADD_BUILD, "add a signed Stardust build"),
             Map.entry(SecureBoot.UNTRUST, "untrust certificate or build %s"),
-            Map.entry(SecureBoot.APPROVE, "approve the boot configuration of VM %s"),
-            Map.entry(Snapshots.CREATE, "take a snapshot of VM %s"),
-            Map.entry(Snapshots.RESTORE, "restore VM %s to a snapshot"),
-            Map.entry(Snapshots.RESET, "reset VM %s"),
             Map.entry(Snapshots.CLONE, "clone a VM or snapshot"),
             Map.entry(Snapshots.REMOVE, "remove snapshot %s"),
             Map.entry(Snapshots.PROTECT, "protect snapshot %s"),
@@ -101,6 +80,38 @@ public final class RequestDescriptions {
             Map.entry(Upkeep.PRUNE, "free unused chunks"),
             Map.entry(Upkeep.SET, "change setting %s"),
             Map.entry(Upkeep.LABEL, "set or show the labels of host %s"),
+            Map.entry(Volumes.CREATE, "create a volume"),
+            Map.entry(Volumes.REMOVE, "remove volume %s"),
+            Map.entry(Volumes.SNAPSHOT, "take a snapshot of volume %s"),
+            Map.entry(Volumes.EXPORT, "export volume %s"),
+            Map.entry(Volumes.CLONE, "clone volume %s"),
+            Map.entry(Volumes.IMPORT, "import volume %s"),
+            Map.entry(Volumes.RESET, "reset volume %s"),
+            Map.entry(Volumes.RESIZE, "resize volume %s"));
+
+    /** The requests whose name is that of a VM. */
+    private static final Map<Operation<?, ?>, String> VM_TEMPLATES = Map.ofEntries(
+            Map.entry(GuestGc.INIT, "prepare VM %s for garbage collection"),
+            Map.entry(GuestGc.COLLECT, "collect garbage in VM %s"),
+            Map.entry(Guests.BEGIN, "run a command in VM %s, or attach to it"),
+            Map.entry(Guests.SIGNAL, "send a signal to VM %s"),
+            Map.entry(Guests.COPY, "copy a file to or from VM %s"),
+            Map.entry(Images.COMMIT, "create an image from VM %s"),
+            Map.entry(Images.SET_KERNEL, "change the kernel of VM %s"),
+            Map.entry(Memories.MARK, "mark a persistent region of VM %s"),
+            Map.entry(Memories.UNMARK, "unmark a persistent region of VM %s"),
+            Map.entry(Memories.COMPACT, "compact the persistent regions of VM %s"),
+            Map.entry(Memories.SAVE, "save the persistent memory of VM %s"),
+            Map.entry(Memories.CHECKPOINT, "create a memory checkpoint of VM %s"),
+            Map.entry(Memories.REMOVE_CHECKPOINT, "remove a memory checkpoint of VM %s"),
+            Map.entry(Memories.ROLL_BACK, "roll back the persistent memory of VM %s"),
+            Map.entry(Resizes.UPDATE, "resize VM %s"),
+            Map.entry(Resizes.ADD_DEVICE, "add a device to VM %s"),
+            Map.entry(Resizes.REMOVE_DEVICE, "remove a device from VM %s"),
+            Map.entry(SecureBoot.APPROVE, "approve the boot configuration of VM %s"),
+            Map.entry(Snapshots.CREATE, "take a snapshot of VM %s"),
+            Map.entry(Snapshots.RESTORE, "restore VM %s to a snapshot"),
+            Map.entry(Snapshots.RESET, "reset VM %s"),
             Map.entry(Vms.RUN, "run VM %s"),
             Map.entry(Vms.REMOVE, "remove VM %s"),
             Map.entry(Vms.START, "start VM %s"),
@@ -113,15 +124,7 @@ public final class RequestDescriptions {
             Map.entry(Vms.POWER_BUTTON, "press the power button of VM %s"),
             Map.entry(Vms.BALLOON, "set the balloon of VM %s"),
             Map.entry(Vms.MIGRATE, "migrate VM %s"),
-            Map.entry(Vms.CANCEL_MIGRATION, "cancel the migration of VM %s"),
-            Map.entry(Volumes.CREATE, "create a volume"),
-            Map.entry(Volumes.REMOVE, "remove volume %s"),
-            Map.entry(Volumes.SNAPSHOT, "take a snapshot of volume %s"),
-            Map.entry(Volumes.EXPORT, "export volume %s"),
-            Map.entry(Volumes.CLONE, "clone volume %s"),
-            Map.entry(Volumes.IMPORT, "import volume %s"),
-            Map.entry(Volumes.RESET, "reset volume %s"),
-            Map.entry(Volumes.RESIZE, "resize volume %s"));
+            Map.entry(Vms.CANCEL_MIGRATION, "cancel the migration of VM %s"));
 
     private RequestDescriptions() {}
 
@@ -131,12 +134,13 @@ public final class RequestDescriptions {
      * @param name the name of the object that the request acts on, or empty
      */
     public static String of(Operation<?, ?> operation, String name) {
-        String words = TEMPLATES.getOrDefault(operation, operation.method() + " " + operation.path());
+        String words = (isAboutVm(operation) ? VM_TEMPLATES : TEMPLATES)
+                .getOrDefault(operation, operation.method() + " " + operation.path());
         return words.replace(" %s", name.isEmpty() ? "" : " " + name);
     }
 
-    /** Whether {@code name} is a VM in a request's text, and not an image, volume or host with the same name. */
-    public static boolean isAboutVm(String text, String name) {
-        return !name.isEmpty() && text.split(" failed: ", 2)[0].contains(" VM " + name);
+    /** Whether the request's name is that of a VM, and not of an image, volume or host. */
+    public static boolean isAboutVm(Operation<?, ?> operation) {
+        return VM_TEMPLATES.containsKey(operation);
     }
 }

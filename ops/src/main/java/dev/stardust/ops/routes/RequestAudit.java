@@ -38,14 +38,13 @@ final class RequestAudit {
                                 : call.word(ApiServer.FILE_NAME, "");
         String action = RequestDescriptions.of(operation, name);
         String by = caller(call);
-        String vmId = RequestDescriptions.isAboutVm(action, name)
-                ? member.catalog().now().idOf(name)
-                : null;
+        boolean aboutVm = !name.isEmpty() && RequestDescriptions.isAboutVm(operation);
+        String vmId = aboutVm ? member.catalog().now().idOf(name) : null;
         EventLog events = member.keepers().events();
-        events.add("request", name, action, by, vmId);
+        events.addRequest(name, action, by, vmId, aboutVm);
         return work.get().whenComplete((done, failure) -> {
             if (failure != null) {
-                events.add("request", name, action + " failed: " + Causes.text(failure), by, vmId);
+                events.addRequest(name, action + " failed: " + Causes.text(failure), by, vmId, aboutVm);
             }
         });
     }

@@ -2,6 +2,7 @@ package dev.stardust.ops.event;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.cluster.event.Happening;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
@@ -13,6 +14,8 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -33,7 +36,11 @@ final class EventServiceTest {
     }
 
     private static List<Integer> marked(Picture picture) {
-        List<Event> all = EventService.markEarlierVms(EVENTS, picture);
+        Set<Event> vmRequests = EVENTS.stream()
+                .filter(event ->
+                        LegacyEvents.isVmRequest(new Happening(1, 0, event.kind(), event.name(), event.text(), "")))
+                .collect(Collectors.toSet());
+        List<Event> all = EventService.markEarlierVms(EVENTS, vmRequests, picture);
         return IntStream.range(0, all.size())
                 .filter(i -> all.get(i).earlierVm() != null)
                 .boxed()
