@@ -149,7 +149,7 @@ final class VmRuntime {
     void resume(Keepers keepers, Components components) throws IOException {
         PersistentMemories memories = components.add(new PersistentMemories(new MemoryHost(
                 hostId, settings.data(), member.catalog(), storage.chunks(), member.keys(), keepers.events())));
-        vmHost.enable(memories);
+        vmHost.services().enable(memories);
         storage.machineEvents().onMemorySaved(memories::saved);
         vmHost.lookedAfterBy(new CatalogCare(hostId, member.catalog(), keepers.fence(), keepers.events()), replicas);
         hypervisors.kvm().timeoutWarning().ifPresent(warning -> keepers.events().add("cluster", "", warning));

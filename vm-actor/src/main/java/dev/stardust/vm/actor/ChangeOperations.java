@@ -73,7 +73,8 @@ record ChangeOperations(VmContext vm) {
         run(
                 operation,
                 holdingVolumes(request, () -> recorder(false)
-                        .record(Reconfiguration.stopped(vm.localHost().hotplug(), has, request.spec()))
+                        .record(Reconfiguration.stopped(
+                                vm.localHost().services().hotplug(), has, request.spec()))
                         .toCompletableFuture()
                         .join()),
                 reply -> answer(request, reply, has, List.of()));
@@ -140,7 +141,7 @@ record ChangeOperations(VmContext vm) {
     private LiveVm live(Duration timeout) {
         LocalVmHost host = vm.localHost();
         return new LiveVm(
-                host.hotplug(),
+                host.services().hotplug(),
                 host.placed(vm.transitions.record(), null),
                 vm.transitions.machine(),
                 vm.services.guests().agents(),
@@ -159,7 +160,7 @@ record ChangeOperations(VmContext vm) {
     private BlockingTasks.Step holdingVolumes(Reconfigure request, BlockingTasks.Step change) {
         List<VolumeMount> mounts = new ArrayList<>(vm.spec().extras().volumes());
         mounts.addAll(request.spec().extras().volumes());
-        return () -> vm.localHost().disks().holding(mounts, change);
+        return () -> vm.localHost().services().disks.holding(mounts, change);
     }
 
     private void run(Operation operation, BlockingTasks.Step change, Consumer<VmReply> reply) {

@@ -36,8 +36,8 @@ public final class ChunkBaseSaver implements BaseSaver {
      * @param blocking executor for file I/O
      */
     public ChunkBaseSaver(Path data, ChunkNode chunks, LocalVmHost host, SerialLogs logs, Executor blocking) {
-        this.snapshotter = new Snapshotter(data, chunks, new Host(host, logs), host.disks(), blocking);
-        this.volumes = new VolumeContents(host.disks().volumes(), chunks, host::replicas);
+        this.snapshotter = new Snapshotter(data, chunks, new Host(host, logs), host.services().disks, blocking);
+        this.volumes = new VolumeContents(host.services().disks.volumes(), chunks, () -> host.services().replicas);
         this.blocking = host.blocking();
     }
 
@@ -49,7 +49,7 @@ public final class ChunkBaseSaver implements BaseSaver {
 
         @Override
         public CompletionStage<Void> memoryComplete(ResolvedSpec vm) {
-            return host.memories().awaitComplete(vm, host.folder(vm.name()));
+            return host.services().memories.awaitComplete(vm, host.folder(vm.name()));
         }
 
         @Override
@@ -59,7 +59,7 @@ public final class ChunkBaseSaver implements BaseSaver {
 
         @Override
         public Optional<PersistentMemories> persistentMemories() {
-            return host.persistentMemories();
+            return host.services().persistent;
         }
     }
 

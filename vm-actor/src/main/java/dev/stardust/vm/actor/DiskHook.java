@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.snapshot.Snapshotter;
 import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.start.Preparation;
 import java.io.IOException;
 
 /** The disks that belong to a VM, and the loading of their chunks. */
@@ -12,6 +13,11 @@ record DiskHook(HostServices host) implements VmHook {
         HostDisks.discardDetached(host.records::spec, vm.spec(), host.directory(vm.name()));
         host.disks.prefetch(vm.spec());
         return vm;
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        machine.disks.addAll(host.disks.prepare(machine.spec, machine.directory));
     }
 
     @Override

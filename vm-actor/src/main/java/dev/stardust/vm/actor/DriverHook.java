@@ -40,7 +40,6 @@ record DriverHook(HostServices host) implements VmHook {
 
     @Override
     public void delete(String vm, Step next) throws IOException {
-        host.requests.forget(vm);
         for (Driver driver : host.starter.all()) {
             driver.remove(vm);
         }

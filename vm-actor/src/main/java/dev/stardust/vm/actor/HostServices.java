@@ -40,15 +40,19 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The services that the VMs of one host share, and the list of {@link VmHook}s that use them. Thread-safe. */
-final class HostServices implements MachineStarter.Host {
-    /** The order matters: a VM's features are set up from the top, and released from the bottom. */
+public final class HostServices implements MachineStarter.Host {
+    /**
+     * A VM's features are set up from the top, and released from the bottom. The boot needs the hardware, the addresses
+     * and the driver. Saved memory starts to load before the disks, and volumes and layers follow the disks.
+     */
     final VmHooks hooks = new VmHooks(List.of(
             new AgentHook(),
             new HardwareHook(this),
             new SleepHook(this),
             new NetworkHook(this),
+            new HostDirectoryHook(this),
             new DriverHook(this),
-            new CachedBootHook(this),
+            new BootHook(this),
             new SavedMemoryHook(this),
             new DiskHook(this),
             new VolumeHook(this),
@@ -100,7 +104,7 @@ final class HostServices implements MachineStarter.Host {
                 DataLayout.bases(data), chunks, lazy == null ? LazyMemoryLoader.none(chunks) : lazy.loader());
         spareLinks = new SpareLinks(DataLayout.vms(data));
         moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
-        requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers);
+        requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
         starter = new MachineStarter(
                 this, requests, memories, disks, hypervisors, boots.cache(), workers, spareLinks, blocking);
@@ -117,6 +121,11 @@ final class HostServices implements MachineStarter.Host {
     void submitTo(Consumer<HostActor.Submit> host) {
         queues = host;
         boots.submitTo(host);
+    }
+
+    /** Enables persistent memory. */
+    public void enable(PersistentMemories service) {
+        persistent = Optional.of(service);
     }
 
     Path directory(String vm) {

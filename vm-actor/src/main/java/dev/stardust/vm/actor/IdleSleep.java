@@ -40,7 +40,7 @@ final class IdleSleep {
         this.vms = vms;
         idle = new IdleWatch(host, guests, tracker, vms);
         ActorRef<HostActor.Command> self = context.getSelf();
-        host.hibernation().ports().network().relays().onDemand(vm -> self.tell(new ConnectionWaits(vm)));
+        host.services().hibernation.ports().network().relays().onDemand(vm -> self.tell(new ConnectionWaits(vm)));
         context.scheduleOnce(CHECK_INTERVAL, self, new Check());
     }
 
@@ -72,7 +72,7 @@ final class IdleSleep {
     }
 
     private boolean hasWaiting(String vm) {
-        return host.hibernation().ports().gate(vm).hasWaiting();
+        return host.services().hibernation.ports().gate(vm).hasWaiting();
     }
 
     private void check() {

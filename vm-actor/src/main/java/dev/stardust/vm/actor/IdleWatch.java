@@ -93,7 +93,7 @@ final class IdleWatch {
 
     private long idleMs(HostActor.HostedVm vm, long intervalMs) {
         String name = vm.record().name();
-        PortGate gate = host.hibernation().ports().gate(name);
+        PortGate gate = host.services().hibernation.ports().gate(name);
         if (guests.hasClients(name) || gate.connections() > 0) {
             used(name);
             return 0;

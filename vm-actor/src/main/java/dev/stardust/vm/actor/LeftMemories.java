@@ -258,7 +258,7 @@ public final class LeftMemories implements AutoCloseable {
                     .filter(boot -> boot.linux() != null
                             && boot.linux().kernel().equals(vm.linux().kernel()))
                     .flatMap(boot -> SavedState.of(boot).stream())
-                    .map(host.memories()::file)
+                    .map(host.services().memories::file)
                     .filter(file -> file.toFile()
                             .setLastModified(System.currentTimeMillis())) // Cleanup keeps the most recently used files.
                     .findFirst()

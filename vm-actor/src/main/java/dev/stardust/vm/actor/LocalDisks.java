@@ -24,12 +24,13 @@ public record LocalDisks(LocalVmHost host, ChunkNode chunks) implements HostedVm
 
     /** Starts background deduplication. */
     public Deduplicator deduplicate(Catalog catalog) {
-        return new Deduplicator(catalog, chunks, host.disks(), this);
+        return new Deduplicator(catalog, chunks, host.services().disks, this);
     }
 
     /** Returns the actor that reports the host's disk usage. */
     public Behavior<HostUsage.Measure> usage() {
-        return HostUsage.create(chunks, host.disks(), this, host.blocking().executor());
+        return HostUsage.create(
+                chunks, host.services().disks, this, host.blocking().executor());
     }
 
     @Override

@@ -3,17 +3,11 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.hotplug.HotplugHost;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
-import dev.stardust.vm.persistence.PersistentMemories;
-import dev.stardust.vm.sleep.Hibernation;
 import dev.stardust.vm.start.BlockingTasks;
-import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.MachineStarter;
 import dev.stardust.vm.start.PlacedVm;
-import dev.stardust.vm.start.SavedMemories;
-import dev.stardust.vm.volume.VolumeReplicator;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
@@ -84,16 +78,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     /** Sets the VM policy and enables volume replication. */
     public void lookedAfterBy(Care rules, Replicas copies) {
         services.lookedAfterBy(rules, copies);
-    }
-
-    /** Enables persistent memory. */
-    public void enable(PersistentMemories service) {
-        services.persistent = Optional.of(service);
-    }
-
-    @Override
-    public Optional<PersistentMemories> persistentMemories() {
-        return services.persistent;
     }
 
     @Override
@@ -272,7 +256,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         services.close();
     }
 
-    HostServices services() {
+    /** Internal: not part of the supported API. */
+    public HostServices services() {
         return services;
     }
 
@@ -298,25 +283,5 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     Path folder(String vm) {
         return services.directory(vm);
-    }
-
-    Hibernation hibernation() {
-        return services.hibernation;
-    }
-
-    HotplugHost hotplug() {
-        return services.hotplug();
-    }
-
-    Optional<VolumeReplicator> replicas() {
-        return services.replicas;
-    }
-
-    SavedMemories memories() {
-        return services.memories;
-    }
-
-    HostDisks disks() {
-        return services.disks;
     }
 }

@@ -123,7 +123,7 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
                                     : ". Try again shortly"));
         }
         ResolvedSpec spec = vm.record().spec();
-        PersistentMemories memories = host.persistentMemories().orElseThrow();
+        PersistentMemories memories = memories();
         CompletionStage<Void> guest = CompletableFuture.completedStage(null);
         if (request.verb() == MemoryRequest.Verb.GUEST_COMMAND) {
             guest = MemoryCommand.run(agents, name, request.arguments(), COMMAND_TIMEOUT);
@@ -160,11 +160,15 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
             return machine.tell(DeviceKinds.BALLOON, bytes + withheldBytes(spec));
         }
         return sync(machine.name())
-                .thenCompose(synced -> host.persistentMemories().orElseThrow().setBalloon(machine, bytes))
+                .thenCompose(synced -> memories().setBalloon(machine, bytes))
                 .thenCompose(set -> sync(machine.name()));
     }
 
     private CompletionStage<Void> sync(String vm) {
         return MemoryCommand.run(agents, vm, List.of("sync"), SYNC_TIMEOUT).exceptionally(unresponsive -> null);
+    }
+
+    private PersistentMemories memories() {
+        return ((LocalVmHost) host).services().persistent.orElseThrow();
     }
 }

@@ -6,8 +6,11 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.FreePorts;
+import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.concurrent.CompletionStage;
@@ -56,6 +59,19 @@ record NetworkHook(HostServices host) implements VmHook {
         }
         if (host.care.rules(vm).idleTimeoutS() != null) {
             host.hibernation.ports().relay(spec);
+        }
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        // The ports of a VM that arrives from another machine have been checked before.
+        BusyPorts busy = machine.source instanceof StartSource.IncomingMigration
+                ? BusyPorts.WAIT
+                : machine.source.continuesGuest() ? BusyPorts.SKIP : BusyPorts.FAIL;
+        DriverProfile driver = host.hypervisors.choose(machine.spec).driver();
+        host.networks.retain(machine.spec);
+        for (int index : machine.spec.attachedNetworks()) {
+            host.networks.attach(machine.spec, index, driver, busy);
         }
     }
 

@@ -2,7 +2,9 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.Optional;
@@ -78,6 +80,7 @@ record PersistentMemoryHook(HostServices host) implements VmHook {
     @Override
     public void delete(String vm, Step next) throws IOException {
         host.persistent.ifPresent(memories -> memories.forget(vm));
+        FileTree.delete(DataLayout.memories(host.data).resolve(vm));
         next.run();
     }
 }

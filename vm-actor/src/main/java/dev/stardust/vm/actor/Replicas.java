@@ -18,7 +18,7 @@ public final class Replicas implements AutoCloseable {
                 self,
                 catalog,
                 chunks,
-                host.disks().volumes(),
+                host.services().disks.volumes(),
                 volume -> saver.atVolume(
                         new VolumeOrder(VolumeOrder.Verb.KEEP, volume.name(), volume.sizeMib(), volume.content(), null),
                         false),

@@ -1,7 +1,9 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.start.SavedMemories;
 import java.io.IOException;
 import java.util.List;
@@ -19,6 +21,27 @@ record SavedMemoryHook(HostServices host) implements VmHook {
         return vms.flatMap(vm -> SavedState.of(vm.spec()).stream())
                 .map(SavedState::memory)
                 .collect(Collectors.toSet());
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        SavedMemories memories = host.memories;
+        if (machine.replacesMachine) {
+            memories.release(machine.directory);
+        }
+        if (!machine.hasGuest) {
+            return;
+        }
+        if (machine.source instanceof StartSource.Wake wake) {
+            machine.memory = wake.memory();
+        } else if (machine.source instanceof StartSource.Restore restore) {
+            machine.memory = machine.loadsLazily
+                    ? memories.lazyMemory(restore.saved(), machine.directory, machine.isAlone())
+                    : memories.memory(restore.saved());
+        } else if (machine.source instanceof StartSource.IncomingMigration migration
+                && migration.base().isPresent()) {
+            machine.memory = memories.memory(migration.base().get());
+        }
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.List;
@@ -60,6 +61,9 @@ interface VmHook {
     default CompletionStage<RemoteMachine> start(Start start, Function<Start, CompletionStage<RemoteMachine>> next) {
         return next.apply(start);
     }
+
+    /** Creates the feature's resources for a new machine. A driver calls it during {@link #start}, once for each attempt. */
+    default void prepare(Preparation machine) throws IOException {}
 
     /** Returns a warning for the user of a running VM, or an empty string. The last hook with a warning wins. Does not block. */
     default String warning(String vm) {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -76,6 +77,13 @@ final class VmHooks implements VmHook {
             all = each -> hook.start(each, rest);
         }
         return CompletableFuture.completedFuture(start).thenCompose(all);
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        for (VmHook hook : forward) {
+            hook.prepare(machine);
+        }
     }
 
     @Override

@@ -1,7 +1,6 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -15,11 +14,6 @@ public interface VmHost {
     /** Returns the policy that supplies the rules of this host's VMs. */
     default Care care() {
         return Care.NONE;
-    }
-
-    /** Returns the service for VMs with persistent memory, if the host has one. */
-    default Optional<PersistentMemories> persistentMemories() {
-        return Optional.empty();
     }
 
     /** Saves the VM's record. It is durable when the stage completes. */

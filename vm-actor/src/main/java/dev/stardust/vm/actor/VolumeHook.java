@@ -10,6 +10,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.volume.HostVolumes;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
@@ -57,6 +58,13 @@ record VolumeHook(HostServices host) implements VmHook {
                 .thenCompose(hold -> CompletableFuture.completedStage(start)
                         .thenCompose(next)
                         .whenComplete((machine, failure) -> hold.close()));
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        for (VolumeMount volume : machine.spec.extras().volumes()) {
+            machine.disks.add(volumes().disk(volume));
+        }
     }
 
     @Override

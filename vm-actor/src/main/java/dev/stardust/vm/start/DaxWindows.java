@@ -123,7 +123,7 @@ public final class DaxWindows implements AutoCloseable {
     }
 
     /** Prepares the files of a VM's window, after its disks. Returns null if the VM has no window. */
-    DaxWindow prepare(ResolvedSpec vm, boolean mayLoadLazily) throws IOException {
+    public DaxWindow prepare(ResolvedSpec vm, boolean mayLoadLazily) throws IOException {
         if (sizeBytes(vm) == 0) {
             return null;
         }
@@ -196,7 +196,7 @@ public final class DaxWindows implements AutoCloseable {
     }
 
     /** Notes that a VM no longer has a machine. */
-    void release(String vm) throws IOException {
+    public void release(String vm) throws IOException {
         lazy.release(directories.of(vm));
     }
 

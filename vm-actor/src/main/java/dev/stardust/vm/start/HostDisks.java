@@ -122,8 +122,8 @@ public final class HostDisks {
         prefetchLists.prefetch(spec);
     }
 
-    /** Prepares a VM's disks in its directory, followed by its volumes. */
-    List<DiskFiles> prepare(ResolvedSpec spec, Path folder) throws IOException {
+    /** Prepares a VM's own disks in its directory. */
+    public List<DiskFiles> prepare(ResolvedSpec spec, Path folder) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
             if (StartSource.of(spec).isColdBoot()) {
@@ -131,13 +131,10 @@ public final class HostDisks {
             }
             disks.add(disk(spec.name(), folder, serial(disks.size()), disk, mappedBytes(spec, disk)));
         }
-        for (VolumeMount volume : spec.extras().volumes()) {
-            disks.add(volumes.disk(volume));
-        }
         return disks;
     }
 
-    /** Like {@link #prepare} for disks whose files exist and may be in use. */
+    /** Describes the disks and volumes of a VM, whose files exist and may be in use. */
     List<DiskFiles> describe(ResolvedSpec spec) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {

@@ -68,9 +68,7 @@ public abstract class HypervisorDriver implements Driver {
         CompletionStage<RemoteMachine> booted = createAndRun(vm, source);
         return booted.exceptionally(failure -> null)
                 .thenCompose(finished -> releaseBootFiles(vm.name()))
-                .thenCompose(released -> booted)
-                .exceptionallyCompose(failure -> blocking.run(() -> requests.stopHostDirectories(vm.name()))
-                        .thenCompose(done -> CompletableFuture.failedFuture(failure)));
+                .thenCompose(released -> booted);
     }
 
     /** Never fails, because the VM may already be running. */

@@ -10,18 +10,15 @@ import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DaxWindow;
-import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.memory.Ksm;
-import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.DiskFiles;
-import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.PersistentBlock;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
@@ -36,8 +33,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 
 /**
- * Prepares everything that a worker needs for a VM's machine, and builds the request to create it: devices, networks,
- * host directories, boot files or saved memory, and disks. Thread-safe; methods block.
+ * Has the features of a VM prepared, and builds the request to create its machine. Thread-safe; methods block.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -45,11 +41,10 @@ public final class MachineRequests {
     private final VmDirectories directories;
     private final BootFiles bootFiles;
     private final Path persistentMemories;
-    private final SavedMemories memories;
+    private final Preparation.Features features;
     private final HostDisks disks;
     private final DaxWindows windows;
     private final VmNetworks networks;
-    private final HostFolders folders = new HostFolders();
     private final HypervisorChoice hypervisors;
     private final Workers workers;
 
@@ -74,10 +69,11 @@ public final class MachineRequests {
             HostDisks disks,
             VmNetworks networks,
             HypervisorChoice hypervisors,
-            Workers workers) {
+            Workers workers,
+            Preparation.Features features) {
         this.directories = new VmDirectories(DataLayout.vms(data));
         this.bootFiles = new BootFiles(data, chunks);
-        this.memories = memories;
+        this.features = features;
         this.persistentMemories = DataLayout.memories(data);
         this.disks = disks;
         this.windows = new DaxWindows(disks, chunks, memories.loader(), workers);
@@ -93,57 +89,48 @@ public final class MachineRequests {
 
     /** Prepares a machine that has only disks and networks: no guest RAM, boot files or directory servers. */
     public CreateMachine prepareWithoutGuest(PlacedVm vm, StartSource source) throws IOException {
-        Path folder = prepareDirectoryAndNetworks(vm, source);
-        return request(vm, null, null, disks.prepare(vm.spec(), folder), null, devices(vm.spec()), "", false);
-    }
-
-    private Path prepareDirectoryAndNetworks(PlacedVm vm, StartSource source) throws IOException {
-        ResolvedSpec spec = vm.spec();
-        requireSupported(spec, source);
-        Path folder = directories.of(vm.name());
-        Path log = directories.serialLog(vm.name());
-        DriverProfile driver = hypervisors.choose(spec).driver();
-        logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
-        if (workers.machine(vm.name()).isEmpty()) {
-            memories.release(folder);
-            windows.release(vm.name());
-            removeSockets(folder);
-        }
-        networks.retain(spec);
-        for (int index : spec.attachedNetworks()) {
-            networks.attach(spec, index, driver, busyPorts(source));
-        }
-        return folder;
+        return prepare(vm, source, false, false);
     }
 
     /** Prepares a virtual machine. */
     public CreateMachine prepare(PlacedVm vm, StartSource source, Loading loading) throws IOException {
-        ResolvedSpec spec = vm.spec();
-        Path folder = prepareDirectoryAndNetworks(vm, source);
-        folders.serve(folder, spec.extras().folders());
-        try {
-            Devices devices = devices(spec);
-            String address = firstAddress(spec);
-            return request(
-                    vm,
-                    source.isColdBoot() ? bootFiles.prepare(spec, folder, address) : null,
-                    memoryFile(source, loading, folder, isAlone(devices, spec)),
-                    disks.prepare(spec, folder),
-                    windows.prepare(spec, loading == Loading.LAZY || !(source instanceof StartSource.Restore)),
-                    devices,
-                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "",
-                    mergesPages() && Ksm.suits(spec));
-        } catch (IOException | RuntimeException e) {
-            folders.stop(folder);
-            throw e;
-        }
+        return prepare(vm, source, true, loading == Loading.LAZY);
     }
 
-    /** The ports of a VM that arrives from another machine have been checked before. */
-    private static BusyPorts busyPorts(StartSource source) {
-        return source instanceof StartSource.IncomingMigration
-                ? BusyPorts.WAIT
-                : source.continuesGuest() ? BusyPorts.SKIP : BusyPorts.FAIL;
+    private CreateMachine prepare(PlacedVm vm, StartSource source, boolean hasGuest, boolean lazily)
+            throws IOException {
+        requireSupported(vm.spec(), source);
+        Path folder = directories.of(vm.name());
+        Path log = directories.serialLog(vm.name());
+        logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
+        Preparation machine = new Preparation(
+                vm.spec(),
+                source,
+                folder,
+                hasGuest,
+                lazily,
+                workers.machine(vm.name()).isEmpty());
+        if (machine.replacesMachine) {
+            removeSockets(folder);
+        }
+        features.prepare(machine);
+        return request(
+                vm,
+                machine.boot,
+                machine.memory,
+                machine.disks,
+                machine.window,
+                machine.devices,
+                source instanceof StartSource.IncomingMigration migration ? migration.tag() : "",
+                hasGuest && mergesPages() && Ksm.suits(vm.spec()));
+    }
+
+    /** Adds the machine's devices and, for a boot, its kernel. Its networks must be attached. */
+    public void prepareBoot(Preparation machine) throws IOException {
+        machine.devices = devices(machine.spec);
+        if (machine.hasGuest && machine.source.isColdBoot()) {
+            machine.boot = bootFiles.prepare(machine.spec, machine.directory, firstAddress(machine.spec));
+        }
     }
 
     /** Returns the IP configuration of a prepared VM's first interface, or null if it has none. */
@@ -216,23 +203,6 @@ public final class MachineRequests {
         }
     }
 
-    /** Returns the file that the machine maps as its initial RAM, or null if its RAM starts empty. */
-    private String memoryFile(StartSource source, Loading loading, Path folder, boolean alone) throws IOException {
-        if (source instanceof StartSource.Wake wake) {
-            return wake.memory();
-        }
-        if (source instanceof StartSource.Restore restore) {
-            return loading == Loading.LAZY
-                    ? memories.lazyMemory(restore.saved(), folder, alone)
-                    : memories.memory(restore.saved());
-        }
-        if (source instanceof StartSource.IncomingMigration migration
-                && migration.base().isPresent()) {
-            return memories.memory(migration.base().get());
-        }
-        return null;
-    }
-
     /**
      * Deletes the sockets of a killed worker. A sandboxed worker may not connect to them, so it cannot tell that they
      * are stale.
@@ -276,7 +246,7 @@ public final class MachineRequests {
         }
     }
 
-    private static boolean isAlone(Devices devices, ResolvedSpec spec) {
+    static boolean isAlone(Devices devices, ResolvedSpec spec) {
         boolean ownFiles = !spec.extras().volumes().isEmpty() || spec.extras().persistentMemory() != null;
         boolean connects = devices.connects() && spec.hypervisor().driver().has(Capability.WORKER_CONNECTS);
         return spec.strict() || connects || ownFiles;
@@ -305,18 +275,10 @@ public final class MachineRequests {
         bootFiles.release(vm);
     }
 
-    /** Stops serving the VM's host directories. */
-    void stopHostDirectories(String vm) throws IOException {
-        folders.stop(directories.of(vm));
-    }
-
-    /** Releases what {@link #prepare} keeps for a VM that is being deleted. */
+    /** Releases the boot files of a VM that is being deleted, and forgets its serial log. */
     public void forget(String vm) throws IOException {
-        stopHostDirectories(vm);
         bootFiles.release(vm);
-        windows.release(vm);
         logBegins.remove(vm);
-        FileTree.delete(persistentMemories.resolve(vm));
     }
 
     /** Returns the message of a kernel panic since the VM's last start, if there was one. */

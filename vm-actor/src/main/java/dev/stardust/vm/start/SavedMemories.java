@@ -75,7 +75,7 @@ public final class SavedMemories {
     /**
      * Like {@link #memory}, but may return a file that is filled while the VM runs. See {@link LazyMemoryLoader#begin}.
      */
-    String lazyMemory(SavedState saved, Path vm, boolean alone) throws IOException {
+    public String lazyMemory(SavedState saved, Path vm, boolean alone) throws IOException {
         Path file = file(saved);
         if (!Files.exists(file)) {
             Files.createDirectories(folder);

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -59,6 +60,11 @@ class VmHooksTest {
         }
 
         @Override
+        public void prepare(Preparation machine) {
+            visit(VM);
+        }
+
+        @Override
         public void suspend(Suspension suspension, Step next) throws IOException {
             wrap(next);
         }
@@ -108,6 +114,8 @@ class VmHooksTest {
         assertCalls("a b c");
         start().join();
         assertCalls("a b c machine-abc");
+        hooks.prepare(null);
+        assertCalls("a b c");
         hooks.suspend(null, () -> calls.add("pause"));
         assertCalls("a b c pause");
         hooks.moved(null, true).toCompletableFuture().join();
