@@ -50,9 +50,7 @@ final class MessageComparisons {
             "it only shortens a text for display",
             List.of("BackgroundNode: ", "DiskFile: ", "EventsCommand: "),
             "the demo checks what users see",
-            List.of("Checker: "),
-            "PENDING",
-            List.of("SleepSequence: "));
+            List.of("Checker: "));
 
     private static final String MESSAGE = "(?:Causes\\.text\\([\\w.()]*\\)|\"(?:message|reason)\"\\)\\.asText\\(\\)"
             + "|\\b(?:getMessage|message|reason|problem|why|error|failure|detail|said|event\\.text)(?:\\(\\))?)";

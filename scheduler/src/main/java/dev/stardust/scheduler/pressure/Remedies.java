@@ -22,10 +22,6 @@ import java.util.function.Function;
 
 /** Performs the steps of {@link PressureCore}, and reports them as events. No method blocks. */
 record Remedies(PressureHost host) {
-    /** These reasons are stored with a VM's state. A restarted node finds the VMs to resume by them. */
-    static final String WAITING = SleepRequest.WAITING;
-
-    static final String IDLE = "idle while its host is short of memory";
 
     private static final Duration TIMEOUT = Duration.ofMinutes(10);
     private static final int GC_TIMEOUT_S = 20;
@@ -50,9 +46,9 @@ record Remedies(PressureHost host) {
             case DEFLATE -> local(reply -> new PressureRequest.Balloon(vm, false, reply));
             case MOVE -> move(vm);
             case THROTTLE -> Throttle.request(host.workers().machine(vm).orElseThrow());
-            case PAUSE -> local(reply -> new SleepRequest.Pause(vm, WAITING, reply));
-            case SLEEP -> reported(vm, local(reply -> new SleepRequest.Sleep(vm, WAITING, reply)));
-            case SLEEP_IDLE -> local(reply -> new SleepRequest.Sleep(vm, IDLE, reply));
+            case PAUSE -> local(reply -> new SleepRequest.Pause(vm, SleepRequest.Reason.WAITING, reply));
+            case SLEEP -> reported(vm, local(reply -> new SleepRequest.Sleep(vm, SleepRequest.Reason.WAITING, reply)));
+            case SLEEP_IDLE -> local(reply -> new SleepRequest.Sleep(vm, SleepRequest.Reason.IDLE, reply));
             case UNPAUSE -> act(vm, HostActor.Verb.UNPAUSE);
             case WAKE -> reported(vm, act(vm, HostActor.Verb.WAKE));
         };

@@ -516,10 +516,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             case POWER_BUTTON, SHUT_DOWN -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).shutDown(m));
             case PAUSE ->
                 submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .pause(m.cause().text(), reply));
+                        .pause(new SleepRequest.Reason(m.cause().text()), reply));
             case SLEEP ->
                 submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .sleep(m.cause().text(), true, reply));
+                        .sleep(new SleepRequest.Reason(m.cause().text()), true, reply));
             case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
             case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
         };

@@ -217,7 +217,8 @@ public final class Inventory {
         }
         VmRecord now = record.at(here.epoch());
         if (machine.phase() == Phase.ENDED) {
-            return new Step.TakeUp(now.in(VmState.ENDED, machine.reason()), VmState.ENDED, true);
+            return new Step.TakeUp(
+                    now.in(VmState.ENDED, machine.reason(), ReasonCode.of(machine.cause())), VmState.ENDED, true);
         }
         if (machine.phase() == Phase.FAILED) {
             return new Step.TakeUp(now.in(VmState.FAILED, machine.reason()), VmState.FAILED, true);
@@ -238,7 +239,7 @@ public final class Inventory {
         VmRecord now = record.at(here.epoch());
         return switch (record.state()) {
             case STOPPED, ENDED, FAILED, SLEEPING -> new Step.TakeUp(now, record.state(), false);
-            case STOPPING -> new Step.TakeUp(now.in(VmState.STOPPED, record.reason()), VmState.STOPPED, false);
+            case STOPPING -> new Step.TakeUp(now.in(VmState.STOPPED), VmState.STOPPED, false);
             // The migration was committed, but the guest never ran here. Migration recovery reports the loss to the
             // source.
             case INCOMING -> new Step.TakeUp(record, VmState.INCOMING, false);

@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.SleepRequest.Reason;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.util.function.BooleanSupplier;
@@ -28,16 +29,16 @@ record SleepOperations(VmContext vm) {
         void run(SleepSequence vm) throws IOException;
     }
 
-    void pause(String why, Consumer<VmReply> reply) {
+    void pause(Reason why, Consumer<VmReply> reply) {
         vm.queue.submit(operation(OperationKind.PAUSE, "pause VM %s", steps -> steps.pause(why), reply));
     }
 
-    void sleep(String why, boolean byUser, Consumer<VmReply> reply) {
+    void sleep(Reason why, boolean byUser, Consumer<VmReply> reply) {
         vm.queue.submit(operation(OperationKind.SLEEP, SLEEP, steps -> steps.sleep(why, byUser), reply));
     }
 
     void sleepIfFree(String why, Consumer<VmReply> reply) {
-        vm.queue.submit(operation(OperationKind.SLEEP, SLEEP, steps -> steps.sleep(why, false), reply)
+        vm.queue.submit(operation(OperationKind.SLEEP, SLEEP, steps -> steps.sleep(new Reason(why), false), reply)
                 .inBackground());
     }
 

@@ -5,14 +5,28 @@ import java.util.function.Consumer;
 
 /** A request of a host's own services to suspend its VMs. It never leaves the node. Internal: not part of the supported API. */
 public sealed interface SleepRequest extends HostActor.Command {
-    /** The reason of a busy VM that its host suspends for a while. A request for its guest resumes it, even from a pause. */
-    String WAITING = "waiting for host memory";
+    /** Why a VM is suspended. It becomes the reason of the VM's state. */
+    record Reason(String text, ReasonCode code) {
+        /** A busy VM is suspended for a while. A request for its guest resumes it, even from a pause. */
+        public static final Reason WAITING = new Reason("waiting for host memory", ReasonCode.WAITING_FOR_MEMORY);
 
-    /** Puts a VM to sleep. {@code why} becomes the reason of its state. Only with {@link #WAITING} are connections cut. */
-    record Sleep(String vm, String why, Consumer<VmReply> reply) implements SleepRequest {}
+        public static final Reason IDLE =
+                new Reason("idle while its host is short of memory", ReasonCode.IDLE_UNDER_PRESSURE);
 
-    /** Pauses a running VM. {@code why} becomes the reason of its state. */
-    record Pause(String vm, String why, Consumer<VmReply> reply) implements SleepRequest {}
+        Reason(String text) {
+            this(text, ReasonCode.OTHER);
+        }
+
+        boolean waitsForMemory() {
+            return code == ReasonCode.WAITING_FOR_MEMORY;
+        }
+    }
+
+    /** Puts a VM to sleep. Its connections are cut only if it waits for memory. */
+    record Sleep(String vm, Reason why, Consumer<VmReply> reply) implements SleepRequest {}
+
+    /** Pauses a running VM. */
+    record Pause(String vm, Reason why, Consumer<VmReply> reply) implements SleepRequest {}
 
     /**
      * Returns for how many milliseconds each running VM that can sleep has been idle. VMs without an idle timeout are

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.actor.SleepRequest.Reason;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.driver.Capability;
@@ -38,20 +39,23 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         return SaveRestrictions.whySleepless(host.made(vm));
     }
 
-    void pause(String why) throws IOException {
+    void pause(Reason why) throws IOException {
         VmRecord vm = suspendable();
         if (!host.made(vm.spec()).hypervisor().has(Capability.PAUSE)) {
             throw new IOException("its runtime does not support that. Run 'stardust stop " + name + "'");
         }
         if (vm.state() == VmState.PAUSED) {
-            apply(new VmEvent.Paused(why.equals(SleepRequest.WAITING) ? vm.reason() : why));
+            apply(
+                    why.waitsForMemory()
+                            ? new VmEvent.Paused(vm.reason(), vm.reasonCode())
+                            : new VmEvent.Paused(why.text(), why.code()));
             return;
         }
         host.hooks().suspend(suspension(vm), () -> {
             operation.checkCancelled();
             try {
                 // The record comes first, so that a restarted node never finds a paused guest that should run.
-                apply(new VmEvent.Paused(why));
+                apply(new VmEvent.Paused(why.text(), why.code()));
                 Hibernation.pause(machine());
             } catch (IOException | RuntimeException e) {
                 this.<VmReply>ask(reply -> new VmCommand.Apply(new VmEvent.Resumed(), reply));
@@ -69,10 +73,10 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
     }
 
     /** The host never overrides a user's request, and cuts connections only when it is short of memory. */
-    void sleep(String why, boolean byUser) throws IOException {
+    void sleep(Reason why, boolean byUser) throws IOException {
         if (record().state() == VmState.SLEEPING) {
             if (byUser) {
-                apply(new VmEvent.FellAsleep(why));
+                apply(new VmEvent.FellAsleep(why.text(), why.code()));
             }
             return;
         }
@@ -80,7 +84,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         if (!byUser && vm.state() == VmState.PAUSED && !waitsForMemory(vm)) {
             throw conflict("a user has paused it");
         }
-        boolean onlyIfIdle = !byUser && !why.equals(SleepRequest.WAITING);
+        boolean onlyIfIdle = !byUser && !why.waitsForMemory();
         Optional<String> obstacle = obstacle(host, vm.spec());
         if (obstacle.isPresent()) {
             throw new IOException(obstacle.get());
@@ -94,7 +98,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
                 host.hooks().sleep(suspension, () -> {
                     operation.checkCancelled();
                     hibernation().save(host.placed(vm, null), machine);
-                    apply(new VmEvent.FellAsleep(why));
+                    apply(new VmEvent.FellAsleep(why.text(), why.code()));
                 });
             } catch (IOException | RuntimeException e) {
                 cancel(vm, machine);
@@ -119,7 +123,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
     }
 
     private static boolean waitsForMemory(VmRecord vm) {
-        return vm.state() == VmState.PAUSED && vm.reason().equals(SleepRequest.WAITING);
+        return vm.state() == VmState.PAUSED && vm.reasonCode() == ReasonCode.WAITING_FOR_MEMORY;
     }
 
     void wake() throws IOException {

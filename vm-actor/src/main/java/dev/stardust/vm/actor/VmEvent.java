@@ -71,18 +71,10 @@ public sealed interface VmEvent {
     record IncomingAborted() implements VmEvent {}
 
     /** The guest is about to be paused. */
-    record Paused(String reason, ReasonCode reasonCode) implements VmEvent {
-        public Paused(String reason) {
-            this(reason, LegacyReasons.code(reason));
-        }
-    }
+    record Paused(String reason, ReasonCode reasonCode) implements VmEvent {}
 
     /** The guest was saved to disk. */
-    record FellAsleep(String reason, ReasonCode reasonCode) implements VmEvent {
-        public FellAsleep(String reason) {
-            this(reason, LegacyReasons.code(reason));
-        }
-    }
+    record FellAsleep(String reason, ReasonCode reasonCode) implements VmEvent {}
 
     /** A paused or sleeping guest runs again. */
     record Resumed() implements VmEvent {}

@@ -94,9 +94,9 @@ public record VmRecord(
         return new VmRecord(name, spec, epoch, VmState.INCOMING, "", "", arrival, null);
     }
 
-    /** Returns a copy with another state and reason. */
+    /** Returns a copy with another state, and a reason on which no decision depends. */
     public VmRecord in(VmState newState, String newReason) {
-        return in(newState, newReason, null);
+        return in(newState, newReason, ReasonCode.OTHER);
     }
 
     /** Returns a copy with another state and the same reason. */

@@ -108,7 +108,10 @@ final class VmLifecycleTest {
 
     @Test
     void aSleepingVmIgnoresItsOldMachineAndBootsOnlyAfterAStop() {
-        VmState asleep = walk(VmState.RUNNING, new VmEvent.Paused(""), new VmEvent.FellAsleep(""));
+        VmState asleep = walk(
+                VmState.RUNNING,
+                new VmEvent.Paused("", ReasonCode.OTHER),
+                new VmEvent.FellAsleep("", ReasonCode.OTHER));
         refused(asleep, new VmEvent.MachineFailed("late"));
         refused(asleep, new VmEvent.StartRequested());
         assertEquals(VmState.RUNNING, walk(asleep, new VmEvent.Resumed()));
