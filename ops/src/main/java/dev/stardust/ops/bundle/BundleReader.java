@@ -22,7 +22,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -146,7 +146,7 @@ public final class BundleReader {
                         if (packed.vm().linux() != null && packed.vm().linux().layered()) {
                             picture.requireLevel(HostEntry.DENSITY_LEVEL);
                         }
-                        if (packed.vm().hypervisor().has(Capability.HOST_KERNEL)) {
+                        if (packed.vm().hypervisor() == Hypervisor.CONTAINER) {
                             picture.requireLevel(HostEntry.DENSITY_LEVEL);
                             requireMountable(file);
                         }

@@ -19,9 +19,9 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.image.LayerSupport;
 import dev.stardust.vm.secureboot.BootVerifier;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -117,7 +117,7 @@ public record KernelChange(Supplier<Member> node) {
         String vm = entry.spec().name();
         String cannot = "cannot change the kernel of VM " + vm + ": ";
         ImageLinux linux = entry.spec().linux();
-        if (entry.spec().hypervisor().has(Capability.HOST_KERNEL)) {
+        if (entry.spec().hypervisor() == Hypervisor.CONTAINER) {
             throw new ClusterException(
                     ErrorCode.REFUSED, cannot + "it is a container, which runs on its host's kernel");
         }

@@ -16,8 +16,8 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredBootFile;
@@ -78,7 +78,7 @@ public final class VmViews {
                     ? "built-in test guest"
                     : bootFile(spec.boot().kernel());
         }
-        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+        if (spec.hypervisor() == Hypervisor.CONTAINER) {
             return "the host's kernel";
         }
         String manifest = spec.linux().kernel().manifest();

@@ -14,7 +14,7 @@ public enum ContainerProfile implements DriverProfile {
 
     @Override
     public Set<Capability> capabilities() {
-        return EnumSet.of(Capability.HOST_KERNEL, Capability.PAUSE);
+        return EnumSet.of(Capability.PAUSE);
     }
 
     @Override

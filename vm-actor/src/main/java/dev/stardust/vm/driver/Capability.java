@@ -4,9 +4,6 @@ package dev.stardust.vm.driver;
 public enum Capability {
     /** A machine's memory can be saved, which memory snapshots and live migration need. */
     SAVE_MEMORY,
-    /** The workload runs on the host's kernel, which mounts its disks. It has no virtual hardware. */
-    HOST_KERNEL,
-
     /** A machine boots a kernel, which its image or the cluster must supply. */
     BOOTS_KERNEL,
 
