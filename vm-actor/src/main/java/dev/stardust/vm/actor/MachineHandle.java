@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -14,6 +15,9 @@ import org.slf4j.LoggerFactory;
 final class MachineHandle {
     private static final Logger LOG = LoggerFactory.getLogger(MachineHandle.class);
 
+    private final VmHost host;
+    private final Supplier<ResolvedSpec> spec;
+
     private RemoteMachine machine;
 
     /** The destruction of the machine; null until it is requested. */
@@ -23,7 +27,9 @@ final class MachineHandle {
     private CompletionStage<Void> released = CompletableFuture.completedFuture(null);
 
     /** Creates a handle. {@code machine} is null if the VM has none. */
-    MachineHandle(RemoteMachine machine) {
+    MachineHandle(VmHost host, Supplier<ResolvedSpec> spec, RemoteMachine machine) {
+        this.host = host;
+        this.spec = spec;
         this.machine = machine;
     }
 
@@ -43,8 +49,9 @@ final class MachineHandle {
     /** Destroys the machine, if any, once {@code after} has completed. The handle keeps it until the VM has {@link #stopped}. */
     CompletionStage<Void> destroy(CompletionStage<?> after) {
         RemoteMachine running = machine;
+        ResolvedSpec vm = spec.get();
         destruction = after.thenCompose(
-                done -> running == null ? CompletableFuture.<Void>completedStage(null) : running.destroy());
+                done -> running == null ? CompletableFuture.<Void>completedStage(null) : host.stopMachine(vm, running));
         return destruction;
     }
 
@@ -63,12 +70,12 @@ final class MachineHandle {
         machine = null;
     }
 
-    /** Tells the worker to free a machine that no longer runs. The disk files remain. */
+    /** Has the driver free a machine that no longer runs. The disk files remain. */
     void release() {
         if (machine != null) {
             RemoteMachine ended = machine;
             machine = null;
-            released = ended.destroy().exceptionally(failure -> {
+            released = host.stopMachine(spec.get(), ended).exceptionally(failure -> {
                 LOG.debug("cannot release the machine of VM {}", ended.name(), failure);
                 return null;
             });
@@ -82,7 +89,7 @@ final class MachineHandle {
         if (gone == null) {
             return released.exceptionally(failure -> null);
         }
-        return (destruction == null ? gone.destroy() : destruction).exceptionally(failure -> null);
+        return (destruction == null ? host.stopMachine(spec.get(), gone) : destruction).exceptionally(failure -> null);
     }
 
     /** Runs a cleanup once the previous machine is gone, and makes the next start wait for it. */

@@ -87,7 +87,7 @@ final class VmTransitions {
         this.record = record;
 
         this.state = state;
-        this.machine = new MachineHandle(machine);
+        this.machine = new MachineHandle(host, () -> this.record.spec(), machine);
         this.writer = new RecordWriter(host);
         this.starts = new StartSequence(host, this.machine, writer, record.spec());
     }
@@ -144,7 +144,7 @@ final class VmTransitions {
         if (state == VmState.SLEEPING) {
             machine.attach(m.machine());
         } else {
-            var unused = m.machine().destroy();
+            var unused = host.stopMachine(record.spec(), m.machine());
         }
         apply(new VmEvent.Resumed(), m.reply());
         return Optional.ofNullable(earlyReport);
@@ -314,7 +314,7 @@ final class VmTransitions {
     /** Returns the report of the new machine that arrived during the start, if any. */
     Optional<MachineReport> onBooted(Booted booted) {
         if (state != VmState.STARTING) {
-            var unused = booted.machine().destroy(); // The start was abandoned in the meantime.
+            var unused = host.stopMachine(booted.spec(), booted.machine()); // The start was abandoned.
             return Optional.empty();
         }
         machine.attach(booted.machine());
