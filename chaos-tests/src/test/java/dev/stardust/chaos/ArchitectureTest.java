@@ -14,6 +14,7 @@ import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaFieldAccess;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
@@ -28,8 +29,19 @@ import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.vm.MigrationClient;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.worker.CreateMachine;
 import java.io.IOException;
+import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
+import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -362,6 +374,48 @@ class ArchitectureTest {
             }
         }
         assertEquals(Set.of("dev.stardust.ops.client", "dev.stardust.ops.resource"), unmarked);
+    }
+
+    /**
+     * The records that describe a VM, each with the parameter counts of the released constructors that it keeps besides the canonical one.
+     */
+    private static final Map<Class<?>, List<Integer>> SPECS = Map.of(
+            VmSpec.class, List.of(13, 14),
+            ResolvedSpec.class, List.of(12, 15, 16),
+            Extras.class, List.of(2, 3),
+            Shape.class, List.of(),
+            Rules.class, List.of(9),
+            Workload.class, List.of(8),
+            VmEntry.class, List.of(5, 10, 11),
+            SnapshotEntry.class, List.of(6, 7, 8),
+            CreateMachine.class, List.of(10, 11));
+
+    @Test
+    void specsGetNoFurtherConstructors() {
+        SPECS.forEach((spec, released) -> assertEquals(
+                Stream.concat(released.stream(), Stream.of(spec.getRecordComponents().length))
+                        .toList(),
+                Stream.of(spec.getDeclaredConstructors())
+                        .map(Constructor::getParameterCount)
+                        .sorted()
+                        .toList(),
+                "use the builder of " + spec.getSimpleName()));
+    }
+
+    @Test
+    void toBuilderCopiesEveryComponent() {
+        for (Class<?> spec : SPECS.keySet()) {
+            assertEquals(
+                    Stream.of(spec.getRecordComponents())
+                            .map(RecordComponent::getName)
+                            .sorted()
+                            .toList(),
+                    CLASSES.get(spec).getMethod("toBuilder").getFieldAccesses().stream()
+                            .map(JavaFieldAccess::getName)
+                            .sorted()
+                            .toList(),
+                    spec.getSimpleName());
+        }
     }
 
     private static List<JavaClass> product() {

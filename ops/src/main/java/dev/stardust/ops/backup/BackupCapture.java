@@ -265,7 +265,11 @@ final class BackupCapture {
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
         entries.put(
                 Kind.SNAPSHOTS.key(name),
-                Kind.SNAPSHOTS.write(new SnapshotEntry(whole, made, "from a cluster backup", null, 0, 0)
+                Kind.SNAPSHOTS.write(SnapshotEntry.builder()
+                        .spec(whole)
+                        .made(made)
+                        .message("from a cluster backup")
+                        .build()
                         .marked(SnapshotEntry.BACKUP, true)));
         if (!stopped.containsKey(vm.name())) {
             warnings.add("VM " + vm.name() + " mounts a host directory, so it is restored as snapshot " + name

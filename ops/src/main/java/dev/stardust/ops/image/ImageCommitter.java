@@ -189,17 +189,13 @@ public record ImageCommitter(Settings settings, Supplier<Member> node, JobTracke
                                         .limit(image.entrypoint())
                                         .toList())
                         == 0;
-        return new Workload(
-                vm.command(),
-                vm.variables(),
-                vm.folder(),
-                vm.user(),
-                Map.of(),
-                false,
-                false,
-                null,
-                null,
-                sameEntrypoint ? image.entrypoint() : null,
-                GuestSetup.stoppedBy(vm.guest().stopSignal()));
+        return Workload.builder()
+                .command(vm.command())
+                .variables(vm.variables())
+                .folder(vm.folder())
+                .user(vm.user())
+                .entrypoint(sameEntrypoint ? image.entrypoint() : null)
+                .setup(GuestSetup.stoppedBy(vm.guest().stopSignal()))
+                .build();
     }
 }

@@ -37,8 +37,11 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
                     ? CompletableFuture.completedStage(snapshot)
                     : member.snapshots()
                             .keep(picture, request.of(), options(picture, request.of()))
-                            .thenApply(saved -> new SnapshotEntry(saved.spec(), "", null, null, 0, 0)
-                                    .withPolicy(VmPolicy.of(picture.vms().get(request.of()))));
+                            .thenApply(saved -> SnapshotEntry.builder()
+                                    .spec(saved.spec())
+                                    .made("")
+                                    .policy(VmPolicy.of(picture.vms().get(request.of())))
+                                    .build());
             return from.thenCompose(source -> starter.start(
                     picture,
                     request.names().stream()
@@ -51,7 +54,12 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
     }
 
     static VmEntry cloneOf(SnapshotEntry source, String sourceName, String name, String host) {
-        return source.inheritedBy(new VmEntry(source.another(sourceName, name), "", host, null, null), field -> false);
+        return source.inheritedBy(
+                VmEntry.builder()
+                        .spec(source.another(sourceName, name))
+                        .host(host)
+                        .build(),
+                field -> false);
     }
 
     /** The clones of a container start from a copy of its disks. */

@@ -68,79 +68,79 @@ class CopiedSettingsTest {
     private static final StoredFile FILE = new StoredFile(ID, 1, ID, ID);
     private static final String BOOT_FILE = new StoredBootFile(ID, true).name();
 
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "v",
-            256,
-            new Cpus(2, CpuTemplate.X86_64_V2),
-            new Boot(
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("v")
+            .memoryMib(256)
+            .cpus(new Cpus(2, CpuTemplate.X86_64_V2))
+            .boot(new Boot(
                     BOOT_FILE,
                     BOOT_FILE,
                     "quiet",
                     BootSpec.Protocol.PVH,
                     "2",
-                    List.of(new Boot.Loaded(BOOT_FILE, "fast"))),
-            List.of(new ResolvedSpec.Disk(ID, true, new DiskLimit(10, 100))),
-            List.of(new ResolvedSpec.Nic(
+                    List.of(new Boot.Loaded(BOOT_FILE, "fast"))))
+            .disks(List.of(new ResolvedSpec.Disk(ID, true, new DiskLimit(10, 100))))
+            .networks(List.of(new ResolvedSpec.Nic(
                     "br0",
                     "02:00:00:00:00:01",
                     1400,
                     10,
                     List.of(new PortForward(8053, 53, "127.0.0.1", "udp")),
-                    null)),
-            new Extras(
-                    Map.of("rng", BooleanNode.TRUE),
-                    List.of(new VolumeMount("data", "/data", false, 64, ID, null, true, true)),
-                    List.of(new FolderMount("/srv", "/srv", true)),
-                    new PersistentMemory(16, 64, 8, true, 60, true, null),
-                    new Shape(4, 512, 2, List.of(2, 0), List.of(128, 128), List.of("net-0")),
-                    null,
-                    true),
-            null,
-            null,
-            null,
-            true,
-            "group",
-            Hypervisor.QEMU,
-            new ImageLinux(FILE, FILE, FILE, "/dev/vda", "ext4", "/sbin/init", "ro"),
-            new Workload(
-                    List.of("serve"),
-                    Map.of("A", "b"),
-                    "/app",
-                    "www",
-                    Map.of("key", "/etc/key"),
-                    true,
-                    true,
-                    new HealthCheck(List.of("true"), 5, 2, 3),
-                    null,
-                    null,
-                    new GuestSetup(
-                            "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20)),
-            null,
-            "1".repeat(32));
+                    null)))
+            .extras(Extras.builder()
+                    .devices(Map.of("rng", BooleanNode.TRUE))
+                    .volumes(List.of(new VolumeMount("data", "/data", false, 64, ID, null, true, true)))
+                    .folders(List.of(new FolderMount("/srv", "/srv", true)))
+                    .persistentMemory(new PersistentMemory(16, 64, 8, true, 60, true, null))
+                    .shape(Shape.builder()
+                            .maxCpus(4)
+                            .maxMemoryMib(512)
+                            .sockets(2)
+                            .socketCpus(List.of(2, 0))
+                            .nodeMemoryMib(List.of(128, 128))
+                            .detached(List.of("net-0"))
+                            .build())
+                    .dedup(true)
+                    .build())
+            .strict(true)
+            .spread("group")
+            .hypervisor(Hypervisor.QEMU)
+            .linux(new ImageLinux(FILE, FILE, FILE, "/dev/vda", "ext4", "/sbin/init", "ro"))
+            .workload(Workload.builder()
+                    .command(List.of("serve"))
+                    .variables(Map.of("A", "b"))
+                    .folder("/app")
+                    .user("www")
+                    .secrets(Map.of("key", "/etc/key"))
+                    .terminal(true)
+                    .input(true)
+                    .health(new HealthCheck(List.of("true"), 5, 2, 3))
+                    .setup(new GuestSetup(
+                            "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20))
+                    .build())
+            .id("1".repeat(32))
+            .build();
 
-    private static final VmEntry VM = new VmEntry(
-            SPEC,
-            "shop",
-            "alpha",
-            null,
-            null,
-            Map.of("tier", "web"),
-            null,
-            null,
-            null,
-            new SnapshotPolicy(600, 2, 3, 4, new Keeping(true, true, 5, null, true, null, null)),
-            new Rules(
-                    Rules.Restart.ON_FAILURE,
-                    3,
-                    Rules.Origin.SNAPSHOT,
-                    true,
-                    7,
-                    Map.of("disk", "ssd"),
-                    Map.of("zone", "a"),
-                    "db",
-                    true,
-                    new GcPolicy(60, List.of(GcPolicy.PACK), 20),
-                    30));
+    private static final VmEntry VM = VmEntry.builder()
+            .spec(SPEC)
+            .deployment("shop")
+            .host("alpha")
+            .labels(Map.of("tier", "web"))
+            .snapshots(new SnapshotPolicy(600, 2, 3, 4, new Keeping(true, true, 5, null, true, null, null)))
+            .rules(Rules.builder()
+                    .restart(Rules.Restart.ON_FAILURE)
+                    .tries(3)
+                    .from(Rules.Origin.SNAPSHOT)
+                    .stays(true)
+                    .priority(7)
+                    .require(Map.of("disk", "ssd"))
+                    .prefer(Map.of("zone", "a"))
+                    .with("db")
+                    .apart(true)
+                    .gc(new GcPolicy(60, List.of(GcPolicy.PACK), 20))
+                    .idleTimeoutS(30)
+                    .build())
+            .build();
 
     private static final Map<String, String> NOT_SETTINGS = Map.ofEntries(
             entry("asked", "a digest of the deployment file"),
