@@ -1,6 +1,6 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -38,7 +38,7 @@ final class RecordingRelay implements AutoCloseable {
                 // The socket was closed. If that was too early, the client reports it.
             }
         };
-        Daemons.named("relay").newThread(task).start();
+        Background.shared().run("relay", task);
     }
 
     private void copy(Socket from, Socket to) throws IOException {

@@ -8,7 +8,12 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Creates and manages daemon threads. It remains for older programs: Stardust uses {@code cluster.background}. */
+/**
+ * Creates and manages daemon threads, which do not keep the JVM from exiting.
+ *
+ * @deprecated use {@code dev.stardust.cluster.background.Background}
+ */
+@Deprecated
 public final class Daemons {
     private static final Logger LOG = LoggerFactory.getLogger(Daemons.class);
     private static final long FINISH_S = 5;

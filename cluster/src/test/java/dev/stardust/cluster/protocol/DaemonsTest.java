@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 
+@SuppressWarnings("deprecation") // Older programs still call this class.
 final class DaemonsTest {
     @Test
     void finishRunsDueTasksAndDropsLaterOnes() {

@@ -1,12 +1,12 @@
 package dev.stardust.vm.memory;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Delays starts and wake-ups while their host is critically short of memory. Thread-safe. */
@@ -32,8 +32,7 @@ public final class Admission {
     private synchronized CompletionStage<Void> await(long bytes, Retry retry) {
         if (bytes + promisedBytes.get() <= availableBytes) {
             promisedBytes.addAndGet(bytes);
-            CompletableFuture.delayedExecutor(bytes / LOADED_BYTES_PER_MS, TimeUnit.MILLISECONDS)
-                    .execute(() -> promisedBytes.addAndGet(-bytes));
+            Background.shared().after("admission", bytes / LOADED_BYTES_PER_MS, () -> promisedBytes.addAndGet(-bytes));
             return CompletableFuture.completedStage(null);
         }
         return retry.later(
