@@ -359,6 +359,21 @@ class ArchitectureTest {
     }
 
     @Test
+    void noCodeDecidesByComparingAMessage() throws IOException {
+        for (String wrong : List.of(
+                "e.getMessage()\n.contains(\"x\")",
+                "PATTERN.matcher(view.reason())",
+                "line.startsWith(\"cannot start\")",
+                "String BUSY = \"it is busy\"; BUSY.equals(text)")) {
+            assertEquals(1, MessageComparisons.in(Map.of("Example", wrong)).size(), wrong);
+        }
+        assertEquals(
+                List.of(),
+                MessageComparisons.inProduct(Cli.home()),
+                "use a code: a ReasonCode, an ErrorCode, an ErrorDetail or an exception type");
+    }
+
+    @Test
     void packagesOutsideTheSupportedApiAreMarkedInternal() throws IOException {
         Set<String> unmarked = new TreeSet<>();
         product().forEach(type -> unmarked.add(type.getPackageName()));

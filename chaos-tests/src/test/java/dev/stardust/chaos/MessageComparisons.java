@@ -58,7 +58,17 @@ final class MessageComparisons {
             "\\.(?:equals|equalsIgnoreCase|startsWith|endsWith|contains|matches|matcher|indexOf|split)\\(";
     private static final String LITERAL = "\"(?:[^\"\\\\]|\\\\.)*+\"";
     private static final Pattern PHRASE = Pattern.compile("[A-Za-z]{2}:? [A-Za-z]{2}|^\" [a-z]{3,}|[a-z]{3}:? \"$");
-    private static final Pattern COMMENT = Pattern.compile("(?m)^\\s*(?://|/\\*|\\*).*$");
+    private static final List<String> KEYWORDS = List.of(
+            ".equals",
+            "With(",
+            ".contains(",
+            ".match",
+            ".indexOf(",
+            ".split(",
+            "switch ",
+            "case ",
+            "String ",
+            "quote(");
     private static final Pattern CONSTANT = Pattern.compile("String ([A-Z_]+) = (" + LITERAL + ")");
     private static final Pattern OF_MESSAGE = Pattern.compile(MESSAGE + "\\)?" + TEST + "(?:" + LITERAL + "|[\\w.]*)|"
             + TEST + "(?:[\\w.()]*\\.)?" + MESSAGE + "\\)|switch \\((?:[\\w.()]*\\.)?" + MESSAGE + "[) ]");
@@ -99,8 +109,8 @@ final class MessageComparisons {
         Map<String, String> code = new TreeMap<>();
         Set<String> phrases = new HashSet<>();
         sources.forEach((type, source) -> {
-            String flat = COMMENT.matcher(source).replaceAll("").replaceAll("\\s+", " ");
-            code.put(type, flat.replace(" .", ".").replace("( ", "("));
+            String flat = statements(source);
+            code.put(type, flat);
             CONSTANT.matcher(flat)
                     .results()
                     .filter(constant -> PHRASE.matcher(constant.group(2)).find())
@@ -124,5 +134,24 @@ final class MessageComparisons {
             }
         });
         return found;
+    }
+
+    /** Joins the lines of each statement. Only statements with a keyword are kept, because the patterns are slow. */
+    private static String statements(String source) {
+        StringBuilder kept = new StringBuilder();
+        StringBuilder statement = new StringBuilder();
+        for (String line : source.lines().map(String::strip).toList()) {
+            if (line.startsWith("*") || line.startsWith("/")) {
+                continue;
+            }
+            statement.append(line.startsWith(".") ? "" : " ").append(line);
+            if (line.endsWith(";") || line.endsWith("{")) {
+                if (KEYWORDS.stream().anyMatch(keyword -> statement.indexOf(keyword) >= 0)) {
+                    kept.append(statement.toString().replace("( ", "(")).append('\n');
+                }
+                statement.setLength(0);
+            }
+        }
+        return kept.append(statement).toString();
     }
 }

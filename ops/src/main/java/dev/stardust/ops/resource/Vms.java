@@ -211,6 +211,7 @@ public final class Vms {
      * @param sockets the vCPUs and memory of each socket; missing if it has only one
      * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are
      *     none
+     * @param restartPending true if it has stopped and its restart policy will start it again; else missing
      */
     public record Details(
             @JsonUnwrapped Vm vm,
@@ -224,7 +225,8 @@ public final class Vms {
             Integer maxMemoryMib,
             List<CpuSocket> sockets,
             List<String> drift,
-            @JsonUnwrapped VmSettings settings) {
+            @JsonUnwrapped VmSettings settings,
+            Boolean restartPending) {
         /** Details without further settings. */
         public Details(
                 Vm vm,
@@ -238,7 +240,7 @@ public final class Vms {
                 Integer maxMemoryMib,
                 List<CpuSocket> sockets,
                 List<String> drift) {
-            this(vm, made, remove, id, revision, upToDate, outdated, maxCpus, maxMemoryMib, sockets, drift, null);
+            this(vm, made, remove, id, revision, upToDate, outdated, maxCpus, maxMemoryMib, sockets, drift, null, null);
         }
 
         /** Details with the default hotplug limits. */

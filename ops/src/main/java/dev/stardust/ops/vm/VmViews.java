@@ -8,6 +8,7 @@ import dev.stardust.ops.resource.Vms.Details;
 import dev.stardust.ops.resource.Vms.Device;
 import dev.stardust.ops.resource.Vms.Made;
 import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostState;
@@ -48,6 +49,8 @@ public final class VmViews {
         DeploymentStatus status =
                 entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
         Shape shape = entry.spec().extras().shape();
+        VmView view = views == null ? null : views.get(vm);
+        boolean restartPending = view != null && view.reasonCode() == ReasonCode.RESTART_PENDING;
         return new Details(
                 described,
                 configuration(picture, entry.spec(), described.hypervisor()),
@@ -60,7 +63,8 @@ public final class VmViews {
                 shape.maxMemoryMib() == 0 ? null : shape.maxMemoryMib(),
                 shape.sockets() == 1 ? null : sockets(entry.spec()),
                 status == null ? null : entry.drift(),
-                VmSettingsView.of(entry));
+                VmSettingsView.of(entry),
+                restartPending ? true : null);
     }
 
     private static List<Vms.CpuSocket> sockets(ResolvedSpec vm) {
