@@ -1,9 +1,12 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Upkeep.Event;
 import dev.stardust.ops.resource.Upkeep.Events;
 import java.io.PrintWriter;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -93,7 +96,7 @@ final class EventsCommand implements Callable<Integer> {
     private Events askUntilAnswered(ApiClient client, String cursor) {
         PrintWriter err = spec.commandLine().getErr();
         Set<String> reported = new HashSet<>();
-        while (true) {
+        for (Retry retry = RetryPolicy.every(Duration.ofNanos(POLL_INTERVAL_NS)).start(); ; retry.pause()) {
             try {
                 Events page = ask(client, cursor);
                 if (!reported.isEmpty()) {
@@ -111,7 +114,6 @@ final class EventsCommand implements Callable<Integer> {
                     err.println("stardust: waiting for the node (Ctrl-C cancels): " + Printable.of(problem));
                     err.flush();
                 }
-                LockSupport.parkNanos(POLL_INTERVAL_NS);
             }
         }
     }
