@@ -18,7 +18,7 @@ record HostCaches(Member member, VmRuntime vms) implements PressureHost.Caches {
     public CompletionStage<?> drop() {
         return member.withFiles(() -> {
             member.tiers().memory().evictIdle(Duration.ZERO);
-            vms.starter().dropSpares();
+            vms.drivers().dropSpares();
             vms.leftMemories().clear();
             Path data = member.settings().data();
             // Only an encrypted host keeps its layer files in RAM.

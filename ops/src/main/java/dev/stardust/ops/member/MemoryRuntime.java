@@ -78,7 +78,7 @@ public final class MemoryRuntime {
                     member.keepers().events(),
                     new HostCaches(member, vms));
             pressure = components.add(
-                    new PressureMonitor(host, meter, vms.starter().admission()));
+                    new PressureMonitor(host, meter, vms.drivers().admission()));
         }
         Lane lane = Background.shared().lane("ksm");
         components.add(lane::shutdownNow);

@@ -12,6 +12,7 @@ import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.vm.actor.ChunkBaseSaver;
 import dev.stardust.vm.actor.Consoles;
+import dev.stardust.vm.actor.Drivers;
 import dev.stardust.vm.actor.GuestWork;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.Hypervisors;
@@ -34,7 +35,6 @@ import dev.stardust.vm.persistence.MemoryHost;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.sleep.SleepImage;
-import dev.stardust.vm.start.MachineStarter;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.WorkerLauncher;
 import dev.stardust.vm.worker.WorkerSettings;
@@ -162,8 +162,8 @@ final class VmRuntime {
         return new LocalDisks(vmHost, storage.chunks());
     }
 
-    MachineStarter starter() {
-        return vmHost.starter();
+    Drivers drivers() {
+        return vmHost.drivers();
     }
 
     LeftMemories leftMemories() {

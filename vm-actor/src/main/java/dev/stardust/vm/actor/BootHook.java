@@ -35,6 +35,6 @@ record BootHook(HostServices host) implements VmHook {
 
     @Override
     public void deleted(String vm) {
-        host.starter.all().forEach(driver -> driver.prepareSpare(vm));
+        host.drivers.all().forEach(driver -> driver.prepareSpare(vm));
     }
 }

@@ -1,8 +1,8 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.driver.host.Driver;
 import dev.stardust.vm.start.BlockingTasks.Step;
-import dev.stardust.vm.start.Driver;
 import java.io.IOException;
 
 /** The driver that runs a VM, and what the driver keeps for it. */
@@ -15,7 +15,7 @@ record DriverHook(HostServices host) implements VmHook {
 
     @Override
     public String warning(String vm) {
-        return host.starter.all().stream()
+        return host.drivers.all().stream()
                 .map(driver -> driver.warning(vm))
                 .filter(text -> !text.isEmpty())
                 .findFirst()
@@ -25,7 +25,7 @@ record DriverHook(HostServices host) implements VmHook {
     @Override
     public VmRecord recover(VmRecord vm, boolean running) throws IOException {
         if (running) {
-            host.starter.of(vm.spec()).recover(vm.spec());
+            host.drivers.of(vm.spec()).recover(vm.spec());
         }
         return vm;
     }
@@ -40,7 +40,7 @@ record DriverHook(HostServices host) implements VmHook {
 
     @Override
     public void delete(String vm, Step next) throws IOException {
-        for (Driver driver : host.starter.all()) {
+        for (Driver driver : host.drivers.all()) {
             driver.remove(vm);
         }
         host.history.forget(vm);

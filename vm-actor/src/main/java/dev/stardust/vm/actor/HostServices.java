@@ -18,10 +18,10 @@ import dev.stardust.vm.start.HypervisorChoice;
 import dev.stardust.vm.start.HypervisorHistory;
 import dev.stardust.vm.start.LazyMemoryLoader;
 import dev.stardust.vm.start.MachineRequests;
-import dev.stardust.vm.start.MachineStarter;
 import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.start.SpareLinks;
+import dev.stardust.vm.start.SpareMachines;
 import dev.stardust.vm.start.VmNetworks;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.volume.VolumeReplicator;
@@ -40,7 +40,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /** The services that the VMs of one host share, and the list of {@link VmHook}s that use them. Thread-safe. */
-public final class HostServices implements MachineStarter.Host {
+public final class HostServices implements SpareMachines.Host {
     /**
      * A VM's features are set up from the top, and released from the bottom. The boot needs the hardware, the addresses
      * and the driver. Saved memory starts to load before the disks, and volumes and layers follow the disks.
@@ -73,7 +73,7 @@ public final class HostServices implements MachineStarter.Host {
     final WorkerMove moves;
     final MachineRequests requests;
     final Hibernation hibernation;
-    final MachineStarter starter;
+    final Drivers drivers;
 
     volatile Consumer<HostActor.Submit> queues = HostActor.Submit::refuse;
     volatile Care care = Care.NONE;
@@ -106,8 +106,7 @@ public final class HostServices implements MachineStarter.Host {
         moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
         requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
-        starter = new MachineStarter(
-                this, requests, memories, disks, hypervisors, boots.cache(), workers, spareLinks, blocking);
+        drivers = new Drivers(this);
     }
 
     void lookedAfterBy(Care rules, Replicas copies) {
@@ -224,7 +223,7 @@ public final class HostServices implements MachineStarter.Host {
     }
 
     void close() {
-        starter.close();
+        drivers.close();
         requests.windows().close();
     }
 }

@@ -4,8 +4,8 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
-import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -123,7 +123,7 @@ public final class Inventory {
         }
         then.add(Kind.RECLAIMS.delete(self));
         // Since the backup a VM may have written to any volume that no container holds.
-        Set<String> held = ContainerRules.heldVolumes(
+        Set<String> held = MountableVolumes.heldVolumes(
                 records.values().stream().map(VmRecord::spec).toList());
         Map<String, VolumeEntry> volumes = new TreeMap<>();
         picture.volumes().forEach((name, volume) -> {

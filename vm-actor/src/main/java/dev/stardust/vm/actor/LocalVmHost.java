@@ -6,7 +6,6 @@ import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.start.BlockingTasks;
-import dev.stardust.vm.start.MachineStarter;
 import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
@@ -129,7 +128,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<Void> stopMachine(ResolvedSpec spec, RemoteMachine machine) {
-        return starter().of(spec).stop(machine);
+        return drivers().of(spec).stop(machine);
     }
 
     @Override
@@ -140,7 +139,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
         return hooks.start(
                 new VmHook.Start(record, source, null),
-                start -> starter().of(start.vm().spec()).start(placed(start.vm(), start.fillMemory()), start.source()));
+                start -> drivers().of(start.vm().spec()).start(placed(start.vm(), start.fillMemory()), start.source()));
     }
 
     @Override
@@ -246,8 +245,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     /** Internal: not part of the supported API. */
-    public MachineStarter starter() {
-        return services.starter;
+    public Drivers drivers() {
+        return services.drivers;
     }
 
     /** Destroys the spare guests. VMs keep running. */

@@ -128,7 +128,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
 
     void wake() throws IOException {
         if (waitsForMemory(record())) {
-            operation.unlessCancelled(host.starter().admitWake(record().spec())).join();
+            operation.unlessCancelled(host.drivers().admitWake(record().spec())).join();
             unpause();
         }
         VmRecord vm = require(VmState.SLEEPING, VmState.RUNNING, VmState.OUTGOING);
@@ -137,7 +137,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         }
         RemoteMachine machine;
         try {
-            operation.unlessCancelled(host.starter().admitWake(vm.spec())).join();
+            operation.unlessCancelled(host.drivers().admitWake(vm.spec())).join();
             machine = hibernation().wake(host.placed(vm, null), source -> host.start(vm, source));
         } catch (IOException | RuntimeException e) {
             operation.checkCancelled();

@@ -132,11 +132,6 @@ public final class ContainerRules {
         }
     }
 
-    /** See {@link MountableVolumes#heldVolumes}. */
-    public static Set<String> heldVolumes(List<ResolvedSpec> specs) {
-        return MountableVolumes.heldVolumes(specs);
-    }
-
     private static ClusterException refused(String container, String why) {
         return new ClusterException(ErrorCode.REFUSED, "cannot run container " + container + ": " + why);
     }

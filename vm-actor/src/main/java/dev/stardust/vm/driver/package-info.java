@@ -1,5 +1,5 @@
 /**
- * The interface behind which the hypervisors differ. Other code asks a driver for its capabilities, not for its name.
+ * The part of drivers that all processes share. Other code asks a driver for its capabilities, not for its name.
  *
  * <p>Internal: not part of the supported API.
  */

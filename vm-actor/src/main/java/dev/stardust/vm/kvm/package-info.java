@@ -1,5 +1,5 @@
 /**
- * The driver of Stardust's own VMM.
+ * The driver profile of Stardust's own VMM.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -54,7 +54,7 @@ public final class BootCache {
     }
 
     /** Returns whether the VM is removed when it exits (--rm). */
-    boolean isAutoRemoved(ResolvedSpec vm) {
+    public boolean isAutoRemoved(ResolvedSpec vm) {
         return catalog.now()
                 .find(Kind.VMS, vm.name())
                 .filter(entry -> entry.passing() != null && entry.spec().isSameVm(vm))
@@ -62,7 +62,7 @@ public final class BootCache {
     }
 
     /** Deletes a cached boot that a VM failed to resume from, so that other VMs do not try it. */
-    void evict(String key) {
+    public void evict(String key) {
         var unused = catalog.change(
                 "deleting a cached boot", picture -> new Change<>(List.of(), List.of(Kind.BOOTS.delete(key)), null));
     }

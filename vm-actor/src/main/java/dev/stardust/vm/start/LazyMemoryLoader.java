@@ -114,7 +114,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
     }
 
     /** Thrown when the VM must wait until its whole memory has {@link #arrived}. */
-    static final class TooManyReadersException extends RuntimeException {
+    public static final class TooManyReadersException extends RuntimeException {
         private static final long serialVersionUID = 1L;
     }
 

@@ -253,7 +253,7 @@ public final class MachineRequests {
     }
 
     /** Returns whether the machine must not share its worker process with other VMs. */
-    static boolean needsOwnWorker(CreateMachine create, ResolvedSpec spec) {
+    public static boolean needsOwnWorker(CreateMachine create, ResolvedSpec spec) {
         return create.arrives() || isAlone(create.devices(), spec);
     }
 
@@ -261,7 +261,7 @@ public final class MachineRequests {
         return windows;
     }
 
-    boolean mergesPages() {
+    public boolean mergesPages() {
         return mergesPages.getAsBoolean();
     }
 

@@ -87,7 +87,7 @@ public final class SavedMemories {
     }
 
     /** Completes when lazy loading of the saved memory has finished. */
-    CompletableFuture<Void> arrived(SavedState saved) {
+    public CompletableFuture<Void> arrived(SavedState saved) {
         return lazy.arrived(file(saved));
     }
 
@@ -183,7 +183,7 @@ public final class SavedMemories {
      * Fetches the device state. QEMU's is stored as a file with a manifest, and that of Stardust's own VMM as one
      * chunk.
      */
-    MachineState state(SavedState saved, Hypervisor savedBy) throws IOException {
+    public MachineState state(SavedState saved, Hypervisor savedBy) throws IOException {
         ChunkId id = ChunkId.ofHex(saved.deviceState());
         return new MachineState(
                 savedBy.has(Capability.LARGE_STATE) ? whole(ManifestFiles.fetch(chunks, id)) : chunks.fetch(id));

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param <M> the machine type
  */
-final class SpareGuests<M> implements AutoCloseable {
+public final class SpareGuests<M> implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SpareGuests.class);
 
     /** The name prefix of spare guests. */
@@ -38,7 +38,7 @@ final class SpareGuests<M> implements AutoCloseable {
     private static final long END_MS = 5_000;
 
     /** The operations on the machines of spare guests. */
-    interface Machines<M> {
+    public interface Machines<M> {
         /** Creates a machine, warms it up and pauses it. */
         CompletionStage<M> prepare(ResolvedSpec spare);
 
@@ -69,7 +69,7 @@ final class SpareGuests<M> implements AutoCloseable {
 
     private record Spare<M>(String name, CompletableFuture<M> machine) {}
 
-    SpareGuests(Machines<M> machines) {
+    public SpareGuests(Machines<M> machines) {
         this(machines, Background.shared().delayed("spare-guests", TimeUnit.MINUTES.toMillis(MAX_IDLE_MIN)));
     }
 
@@ -83,7 +83,7 @@ final class SpareGuests<M> implements AutoCloseable {
      * Hands a matching spare guest to a VM and returns its running machine, or empty if none is ready or being
      * prepared. The VM must resume from a cached boot and need no resources of its own.
      */
-    CompletionStage<Optional<M>> take(PlacedVm vm) {
+    public CompletionStage<Optional<M>> take(PlacedVm vm) {
         Spare<M> spare;
         synchronized (this) {
             served.put(vm.name(), vm.spec());
@@ -107,7 +107,7 @@ final class SpareGuests<M> implements AutoCloseable {
     }
 
     /** Notes that a VM has left this host. If it was eligible for a spare guest, prepares one for the next such VM. */
-    synchronized void vmRemoved(String vm) {
+    public synchronized void vmRemoved(String vm) {
         ResolvedSpec like = served.remove(vm);
         if (like != null) {
             prepare(like);
@@ -139,7 +139,7 @@ final class SpareGuests<M> implements AutoCloseable {
     }
 
     /** Destroys the waiting spare guests, but allows new ones. */
-    synchronized void dropAll() {
+    public synchronized void dropAll() {
         Map.copyOf(waiting).forEach(this::drop);
     }
 

@@ -12,33 +12,32 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 
 /** Creates, hands over and destroys the machines of {@link SpareGuests} on this host. */
-final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
-    private final MachineStarter.Host host;
-    private final QemuDriver driver;
-    private final SavedMemories memories;
-    private final Workers workers;
-    private final HostDisks disks;
-    private final SpareLinks links;
-    private final BlockingTasks blocking;
+public record SpareMachines(
+        Host host,
+        BiFunction<PlacedVm, StartSource.Restore, CompletionStage<RemoteMachine>> resume,
+        SavedMemories memories,
+        Workers workers,
+        HostDisks disks,
+        SpareLinks links,
+        BlockingTasks blocking)
+        implements SpareGuests.Machines<RemoteMachine> {
+    /** The operations of the host that spare guests need. */
+    public interface Host {
+        /** Returns the placement under which a spare guest runs until a VM takes it over. */
+        PlacedVm placeSpare(ResolvedSpec spare);
 
-    SpareMachines(MachineStarter.Host host, QemuDriver driver, DriverContext node, SpareLinks links) {
-        this.host = host;
-        this.driver = driver;
-        this.memories = node.memories();
-        this.workers = node.workers();
-        this.disks = node.disks();
-        this.links = links;
-        this.blocking = node.blocking();
+        /** Deletes all files and networks of a VM or spare guest. */
+        CompletionStage<Void> delete(String vm);
     }
 
     @Override
     public CompletionStage<RemoteMachine> prepare(ResolvedSpec spec) {
         Path folder = disks.directories().of(spec.name());
         return blocking.get(() -> Files.createDirectories(folder))
-                .thenCompose(made ->
-                        driver.resume(host.placeSpare(spec), cachedBoot(spec), MachineRequests.Loading.COMPLETE))
+                .thenCompose(made -> resume.apply(host.placeSpare(spec), cachedBoot(spec)))
                 .thenCompose(machine -> GuestWarmUp.run(folder, spec, blocking.executor())
                         // A guest that already has an identity runs different code, so warm up twice.
                         .thenCompose(once -> GuestWarmUp.run(folder, spec, blocking.executor()))
@@ -84,7 +83,7 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
 
     private CompletionStage<Void> destroyMachine(String name) {
         return workers.machine(name)
-                .map(machine -> driver.stop(machine).exceptionally(gone -> null))
+                .map(machine -> machine.destroy().exceptionally(gone -> null))
                 .orElseGet(() -> CompletableFuture.completedStage(null));
     }
 

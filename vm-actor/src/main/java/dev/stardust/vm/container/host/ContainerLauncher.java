@@ -24,10 +24,8 @@ import java.util.concurrent.TimeUnit;
 /**
  * Starts the shims of a node's containers. A shim outlives the node, and cleans up after its container. Thread-safe;
  * methods block.
- *
- * <p>Internal: not part of the supported API.
  */
-public final class ContainerLauncher {
+final class ContainerLauncher {
     private static final String SHIM = "stardust-shim";
     private static final String AGENT = "stardust-agent";
     private static final long START_TIMEOUT_S = 120;
@@ -39,7 +37,7 @@ public final class ContainerLauncher {
 
     private boolean installed;
 
-    public ContainerLauncher(Path data) {
+    ContainerLauncher(Path data) {
         programs = DataLayout.programs(data);
         cgroupPrefix = "stardust-" + Sha256.of(data.toAbsolutePath().toString()).substring(0, 8) + "-";
     }
@@ -49,7 +47,7 @@ public final class ContainerLauncher {
      *
      * @return which of its limits are not enforced, or an empty string
      */
-    public String launch(ContainerPlan plan) throws IOException {
+    String launch(ContainerPlan plan) throws IOException {
         ResolvedSpec spec = plan.spec();
         Optional<String> problem = ContainerSupport.problem();
         if (problem.isPresent()) {
@@ -127,7 +125,7 @@ public final class ContainerLauncher {
     }
 
     /** Removes the cgroups that a killed shim has left, if any. */
-    public void removeCgroups(String name) throws IOException {
+    void removeCgroups(String name) throws IOException {
         if (Files.isDirectory(programs)) {
             Cgroups.ofHost().removeLeftovers(cgroupPrefix + name);
         }

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * A container whose files and networks are prepared. Internal: not part of the supported API.
+ * A container whose files and networks are prepared.
  *
  * @param machine the request that its worker has received
  * @param layers the files of its layers, lowest first
@@ -14,7 +14,7 @@ import java.util.List;
  * @param address the IP configuration of its first interface in the guest agent's format, or null
  * @param autoRemoved whether it is removed when it stops, so that its root disk need not survive a crash
  */
-public record ContainerPlan(
+record ContainerPlan(
         ResolvedSpec spec,
         CreateMachine machine,
         List<Path> layers,

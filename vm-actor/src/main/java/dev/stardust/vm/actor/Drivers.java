@@ -1,61 +1,47 @@
-package dev.stardust.vm.start;
+package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.container.host.ContainerDriver;
 import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.driver.host.Driver;
+import dev.stardust.vm.driver.host.DriverContext;
+import dev.stardust.vm.kvm.host.KvmDriver;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.memory.Admission;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.qemu.host.QemuDriver;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The drivers of a node. Passes each VM to its {@link Driver}.
+ * The {@link Driver}s of a node, and the limits that their starts share.
  *
  * <p>Internal: not part of the supported API.
  */
-public final class MachineStarter implements AutoCloseable {
+public final class Drivers implements AutoCloseable {
     /** More than one, because a start also waits for files, chunks and other processes. More would all finish late. */
     private static final int STARTS_PER_PROCESSOR = 2;
 
     private final DriverContext node;
     private final List<Driver> drivers;
 
-    /** The operations of the host that spare guests need. */
-    public interface Host {
-        /** Returns the placement under which a spare guest runs until a VM takes it over. */
-        PlacedVm placeSpare(ResolvedSpec spare);
-
-        /** Deletes all files and networks of a VM or spare guest. */
-        CompletionStage<Void> delete(String vm);
-    }
-
-    public MachineStarter(
-            Host host,
-            MachineRequests requests,
-            SavedMemories memories,
-            HostDisks disks,
-            HypervisorChoice hypervisors,
-            BootCache bootCache,
-            Workers workers,
-            SpareLinks spareLinks,
-            BlockingTasks blocking) {
+    Drivers(HostServices host) {
         node = new DriverContext(
-                disks.directories().root().getParent(),
-                requests,
-                memories,
-                disks,
-                hypervisors,
-                bootCache,
-                workers,
-                blocking,
+                host.data,
+                host.requests,
+                host.memories,
+                host.disks,
+                host.hypervisors,
+                host.boots.cache(),
+                host.workers,
+                host.blocking,
                 new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors()),
                 new Admission());
-        drivers = List.of(new KvmDriver(node), new QemuDriver(node, host, spareLinks), new ContainerDriver(node));
+        drivers = List.of(new KvmDriver(node), new QemuDriver(node, host, host.spareLinks), new ContainerDriver(node));
     }
 
     /** Returns the VM's driver, even if this host can no longer start machines with it. */
-    public Driver of(ResolvedSpec vm) {
+    Driver of(ResolvedSpec vm) {
         DriverProfile profile = node.hypervisors().preferred(vm).driver();
         return drivers.stream()
                 .filter(driver -> driver.profile().equals(profile))
@@ -63,7 +49,7 @@ public final class MachineStarter implements AutoCloseable {
                 .orElseThrow();
     }
 
-    public List<Driver> all() {
+    List<Driver> all() {
         return drivers;
     }
 
@@ -72,7 +58,7 @@ public final class MachineStarter implements AutoCloseable {
     }
 
     /** Completes when the host has memory for a sleeping VM. An encrypted host loads all of its memory at once. */
-    public CompletionStage<Void> admitWake(ResolvedSpec vm) {
+    CompletionStage<Void> admitWake(ResolvedSpec vm) {
         return admission().await(DataLayout.isEncrypted(node.data()) ? (long) vm.memoryMib() << 20 : 0);
     }
 

@@ -1,9 +1,16 @@
-package dev.stardust.vm.start;
+package dev.stardust.vm.qemu.host;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.driver.host.DriverContext;
+import dev.stardust.vm.driver.host.HypervisorDriver;
 import dev.stardust.vm.qemu.QemuProfile;
+import dev.stardust.vm.start.MachineRequests.Loading;
+import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.SpareGuests;
+import dev.stardust.vm.start.SpareLinks;
+import dev.stardust.vm.start.SpareMachines;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -13,9 +20,16 @@ import java.util.concurrent.CompletionStage;
 public final class QemuDriver extends HypervisorDriver {
     private final SpareGuests<RemoteMachine> spares;
 
-    public QemuDriver(DriverContext node, MachineStarter.Host host, SpareLinks links) {
+    public QemuDriver(DriverContext node, SpareMachines.Host host, SpareLinks links) {
         super(node);
-        spares = new SpareGuests<>(new SpareMachines(host, this, node, links));
+        spares = new SpareGuests<>(new SpareMachines(
+                host,
+                (spare, boot) -> resume(spare, boot, Loading.COMPLETE),
+                node.memories(),
+                node.workers(),
+                node.disks(),
+                links,
+                node.blocking()));
     }
 
     @Override

@@ -1,7 +1,14 @@
-package dev.stardust.vm.start;
+package dev.stardust.vm.driver.host;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.vm.memory.Admission;
+import dev.stardust.vm.start.BlockingTasks;
+import dev.stardust.vm.start.BootCache;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.start.MachineRequests;
+import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;

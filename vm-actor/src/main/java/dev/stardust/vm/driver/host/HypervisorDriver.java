@@ -1,4 +1,4 @@
-package dev.stardust.vm.start;
+package dev.stardust.vm.driver.host;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -7,7 +7,13 @@ import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
+import dev.stardust.vm.start.BlockingTasks;
+import dev.stardust.vm.start.LazyMemoryLoader;
+import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.MachineRequests.Loading;
+import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.SavedMemories;
+import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -135,7 +141,7 @@ public abstract class HypervisorDriver implements Driver {
     }
 
     /** Creates a machine on the saved memory, loads the device state and runs it. */
-    public CompletionStage<RemoteMachine> resume(PlacedVm vm, Restore source, Loading loading) {
+    protected CompletionStage<RemoteMachine> resume(PlacedVm vm, Restore source, Loading loading) {
         return node.admit(() -> createWaiting(vm, source, loading)
                 .thenCompose(machine -> loadStateAndRun(machine, vm.spec(), source.saved())));
     }

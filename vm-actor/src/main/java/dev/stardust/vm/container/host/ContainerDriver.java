@@ -1,4 +1,4 @@
-package dev.stardust.vm.start;
+package dev.stardust.vm.container.host;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.vm.catalog.ContainerRules;
@@ -6,11 +6,11 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.container.ContainerProfile;
-import dev.stardust.vm.container.host.ContainerLauncher;
-import dev.stardust.vm.container.host.ContainerPlan;
-import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.driver.host.Driver;
+import dev.stardust.vm.driver.host.DriverContext;
 import dev.stardust.vm.image.LayerFiles;
+import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

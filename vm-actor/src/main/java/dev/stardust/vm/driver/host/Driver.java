@@ -1,8 +1,10 @@
-package dev.stardust.vm.start;
+package dev.stardust.vm.driver.host;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.concurrent.CompletionStage;
