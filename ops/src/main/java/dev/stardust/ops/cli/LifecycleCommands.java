@@ -193,9 +193,11 @@ final class LifecycleCommands {
             if (StoppedStates.has(there.path("state").asText()) && !revived) {
                 throw new CliException(CliException.CONFLICT, "VM " + vm + " is not running");
             }
-            // Stop the VM instead of signalling it, or its restart policy would start it again.
+            // Stop the VM instead of signalling it, or its restart policy would start it again. A signal would also
+            // wait for the operation in progress.
             if (signal.matches(AT_ONCE)
                     && (there.has("restart")
+                            || there.has("operation")
                             || !(there.has("command") && there.path("ready").asBoolean()))) {
                 client.ask(Vms.STOP, null, vm);
                 VmExit.removeIfAutomatic(client, vm, there);

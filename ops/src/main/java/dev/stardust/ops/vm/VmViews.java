@@ -207,7 +207,8 @@ public final class VmViews {
                 picture.vms().get(name).deployment(),
                 picture.vms().get(name).labels(),
                 restarts ? rules.restartWords() : null,
-                restarts && known ? view.restarts() : null);
+                restarts && known ? view.restarts() : null,
+                known ? view.operation() : null);
     }
 
     /** Explains why a host did not report a VM. */
