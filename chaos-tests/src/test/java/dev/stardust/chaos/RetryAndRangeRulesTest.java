@@ -18,10 +18,10 @@ class RetryAndRangeRulesTest {
     @Test
     void retriesUseTheRetryPolicy() throws IOException {
         Pattern own = Pattern.compile(
-                "static final (long|int|Duration) (?!RESTART_RETRY )(\\w+_)?(RETRY|BACKOFF|TRIES|ATTEMPTS)(_\\w+)? ="
+                "static final (long|int|Duration) (\\w+_)?(RETRY|BACKOFF|TRIES|ATTEMPTS)(_\\w+)? ="
                         + "|for \\(int (attempts?|tries|tried|failures)\\b"
                         + "|(?m)^(?<indent> ++)} catch .*\\n(\\k<indent> .*\\n)*?\\k<indent> .*(parkNanos|Thread\\.sleep)");
-        // The AWS SDK runs its own retries, and the policy itself waits on a lane. RESTART_RETRY is a timer of VmActor.
+        // The AWS SDK runs its own retries, and the policy itself waits on a lane.
         assertEquals(Set.of("SdkBucket.java", "Lane.java"), sourcesAboveTheVmmWith(own));
     }
 

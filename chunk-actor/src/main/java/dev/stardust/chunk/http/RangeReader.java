@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 
 /**
  * Reads byte ranges of one file from an untrusted HTTP server (RFC 9110, section 14). A partial response must start at
- * the requested offset, must not exceed the requested length, and must belong to the same version of the file as the
+ * the requested offset, must not exceed the requested length, and must state the same file size as the
  * first one. A body is never read beyond the caller's limit. Thread-safe.
  *
  * <p>Internal: not part of the supported API.
@@ -31,7 +31,8 @@ public final class RangeReader {
             Pattern.compile("(?i)bytes ([0-9]{1,18})-([0-9]{1,18})/(?:([0-9]{1,18})|\\*)");
 
     private final Transport transport;
-    private Version first;
+    /** The size that the first partial response stated, -1 if it stated none, or null before that response. */
+    private Long size;
 
     /** Sends the requests for the file, and handles authentication and redirects. */
     @FunctionalInterface
@@ -52,25 +53,13 @@ public final class RangeReader {
         void accept(ByteBuffer piece) throws IOException;
     }
 
-    private record Version(long size, String location, String etag) {
-        /** Mirrors have their own entity tags, and a weak tag does not identify bytes. */
-        boolean differsFrom(Version other) {
-            return size != other.size
-                    || (location.equals(other.location) && isStrong() && other.isStrong() && !etag.equals(other.etag));
-        }
-
-        private boolean isStrong() {
-            return etag != null && etag.startsWith("\"");
-        }
-    }
-
     public RangeReader(Transport transport) {
         this.transport = transport;
     }
 
     /** Returns the file's size according to the partial responses, or -1 if none has stated it. */
     public synchronized long size() {
-        return first == null ? -1 : first.size();
+        return size == null ? -1 : size;
     }
 
     /**
@@ -101,13 +90,12 @@ public final class RangeReader {
         if (length < 1 || length > most) {
             throw new RangeException(Reason.WRONG_RANGE);
         }
-        Version version = new Version(
-                range.group(3) == null ? -1 : Long.parseLong(range.group(3)),
-                http.getURL().getAuthority() + http.getURL().getPath(),
-                http.getHeaderField("ETag"));
-        if (first == null) {
-            first = version;
-        } else if (first.differsFrom(version)) {
+        // Entity tags are not compared: they differ between the servers of a load balancer, and callers verify the
+        // content.
+        long stated = range.group(3) == null ? -1 : Long.parseLong(range.group(3));
+        if (size == null) {
+            size = stated;
+        } else if (size != stated) {
             throw new RangeException(Reason.CHANGED);
         }
         return length;

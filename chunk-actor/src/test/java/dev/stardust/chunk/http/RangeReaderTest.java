@@ -118,19 +118,13 @@ class RangeReaderTest {
     }
 
     @Test
-    void rejectsAnotherVersionOfTheFile() throws IOException {
+    void rejectsAFileWhoseSizeHasChanged() throws IOException {
         handler = partial("bytes 0-3/99", "\"a\"");
         read(0, 4);
         handler = partial("bytes 0-3/98", "\"a\"");
         assertRejected(Reason.CHANGED, () -> read(0, 4));
         handler = partial("bytes 0-3/99", "\"b\"");
-        assertRejected(Reason.CHANGED, () -> read(0, 4));
-
-        URI mirror = serve(handler);
-        handler = responding(302, Map.of("Location", mirror.toString()));
-        assertArrayEquals(BODY, read(0, 4), "a mirror has its own entity tags");
-        handler = partial("bytes 0-3/99", "W/\"b\"");
-        assertArrayEquals(BODY, read(0, 4), "a weak entity tag proves nothing");
+        assertArrayEquals(BODY, read(0, 4), "each server behind a load balancer has its own entity tags");
     }
 
     @Test

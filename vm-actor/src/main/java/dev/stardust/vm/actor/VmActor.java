@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
@@ -132,7 +133,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             if (host.care().mayStart(vm.record())) {
                 operations.parent.tell(new HostActor.AutoRestart(vm.record().name()));
             }
-            vm.checkRestartAfter(VmTransitions.RESTART_RETRY);
+            vm.checkRestartAfter(RetryPolicy.STEADY.delay());
         }
     }
 

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.VmCommand.Booted;
 import dev.stardust.vm.actor.VmCommand.Deleted;
 import dev.stardust.vm.actor.VmCommand.GracePeriodExpired;
@@ -45,8 +46,6 @@ final class VmTransitions {
 
     /** How long a guest may take to flush its disks and power off. */
     private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
-
-    static final Duration RESTART_RETRY = Duration.ofSeconds(1);
 
     private final ActorContext<VmCommand> context;
     private final VmHost host;
@@ -446,7 +445,7 @@ final class VmTransitions {
     void onStartDeferred(VmCommand.StartDeferred m) {
         record = record.in(state, m.why());
         publish();
-        context.scheduleOnce(RESTART_RETRY, context.getSelf(), new VmCommand.RetryStart());
+        context.scheduleOnce(RetryPolicy.STEADY.delay(), context.getSelf(), new VmCommand.RetryStart());
     }
 
     void retryStart() {
