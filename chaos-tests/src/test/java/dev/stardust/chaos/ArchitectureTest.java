@@ -15,6 +15,7 @@ import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaFieldAccess;
+import com.tngtech.archunit.core.domain.JavaMethod;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
@@ -415,6 +416,21 @@ class ArchitectureTest {
                         .sorted()
                         .toList(),
                 "use the builder of " + spec.getSimpleName()));
+    }
+
+    @Test
+    void onlyBuildersConstructSpecs() {
+        List<String> positional = new ArrayList<>();
+        for (Class<?> spec : SPECS.keySet()) {
+            JavaClass type = CLASSES.get(spec);
+            JavaMethod build = type.getMethod("builder").getRawReturnType().getMethod("build");
+            type.getConstructors().stream()
+                    .flatMap(constructor -> constructor.getAccessesToSelf().stream())
+                    .filter(use -> !use.getOrigin().equals(build)
+                            && !type.getConstructors().contains(use.getOrigin()))
+                    .forEach(use -> positional.add(use.getDescription()));
+        }
+        assertEquals(List.of(), positional);
     }
 
     @Test

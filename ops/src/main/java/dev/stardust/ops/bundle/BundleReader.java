@@ -125,7 +125,11 @@ public final class BundleReader {
     /** A bundle that passed the trust check, and its VM adapted to this cluster. */
     record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
         SnapshotEntry snapshot(KeyWrapper keys) throws IOException {
-            return new SnapshotEntry(vm.importedWith(keys), vm.made(), null, null, 0, 0).withPolicy(vm.policy());
+            return SnapshotEntry.builder()
+                    .spec(vm.importedWith(keys))
+                    .made(vm.made())
+                    .policy(vm.policy())
+                    .build();
         }
     }
 
