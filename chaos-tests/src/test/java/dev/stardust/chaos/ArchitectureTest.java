@@ -285,10 +285,7 @@ class ArchitectureTest {
             entry("chaos.lab.CaseRunner", "reports the stack of a case that hangs"),
             entry("chaos.lab.ConsoleProcess", "blocks on the lab's console until the lab exits"),
             entry("chaos.lab.LabMain", "reports that the lab is alive, whatever a case does to the runtime"),
-            entry("chaos.linux.Pty", "blocks on a terminal until its process exits"),
-            entry("vm.actor.SleepHandler", "runs a blocking sleep sequence"),
-            entry("vm.actor.ReconfigureHandler", "runs a blocking live change"),
-            entry("vm.dedup.Deduplicator", "runs blocking passes over the disks"));
+            entry("chaos.linux.Pty", "blocks on a terminal until its process exits"));
 
     @Test
     void onlyTheListedFilesCreateThreads() {
