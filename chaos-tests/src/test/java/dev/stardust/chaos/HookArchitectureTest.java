@@ -1,0 +1,40 @@
+package dev.stardust.chaos;
+
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.lang.ArchRule;
+import org.junit.jupiter.api.Test;
+
+/** Enforces that a host reaches the features of its VMs only through the list of hooks. */
+class HookArchitectureTest {
+    /** HostNetwork is exempt, because the public constructors of LocalVmHost take it. */
+    private static final String FEATURES = "dev.stardust.(chunk.volume[.].*"
+            + "|vm.(volume|network|folder|persistence|guest|agent|image|hotplug|snapshot|container)"
+            + "[.](?!HostNetwork$).*"
+            + "|vm[.].*[.]((?!VmHook$)[A-Za-z]+Hook|HostDisks|DiskGrowth|VmNetworks|FreePorts|SleepPorts"
+            + "|SavedMemories|DaxWindows|BootKey|SpareLinks|Extras|VolumeMount))";
+
+    private static ArchRule namesNoFeature(String type) {
+        return noClasses()
+                .that()
+                .haveNameMatching("dev.stardust.vm.actor." + type + "([$].*)?")
+                .should()
+                .dependOnClassesThat()
+                .haveNameMatching(FEATURES);
+    }
+
+    @Test
+    void hostAdoptionAndSleepNameNoFeature() {
+        JavaClasses classes = new ClassFileImporter()
+                .withImportOption(new ImportOption.DoNotIncludeTests())
+                .importPackages("dev.stardust.vm.actor");
+        namesNoFeature("LocalVmHost").check(classes);
+        namesNoFeature("VmAdoption").check(classes);
+        namesNoFeature("SleepSequence").check(classes);
+        assertTrue(namesNoFeature("DiskHook").evaluate(classes).hasViolation(), "the rule detects a feature");
+    }
+}
