@@ -42,7 +42,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     private static final int GRACE_PERIOD_S = 3;
 
     private static final StopCause REMOVAL = new StopCause(StopCause.Kind.REQUEST, "it is being removed");
-    /** Lets the removal cancel a migration. */
+    /** Lets the host cancel a migration that has just begun. Not for a guest with writable volumes, which must flush them. */
     private static final StopCause FORCED = new StopCause(StopCause.Kind.UNWANTED, REMOVAL.text());
 
     @Override
@@ -93,7 +93,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         host,
                         vm,
                         REMOVE_TIMEOUT,
-                        told -> new HostActor.Act(vm, HostActor.Verb.REMOVE, null, force ? FORCED : null, told)))
+                        told -> new HostActor.Act(
+                                vm, HostActor.Verb.REMOVE, null, force && !writes ? FORCED : null, told)))
                 .thenAccept(reply -> {
                     if (reply.code() != ErrorCode.NOT_FOUND) {
                         reply.orThrow();

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 final class IdleSleep {
     private static final Logger LOG = LoggerFactory.getLogger(IdleSleep.class);
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
-    /** Idle VMs fall asleep only while fewer VMs are pausing, falling asleep or waking, which leaves the disk to the last. */
+    /** Idle VMs fall asleep only while fewer VMs are pausing, falling asleep or waking, which leaves disk bandwidth to those that wake. */
     private static final int MAX_OPERATIONS = 2;
 
     sealed interface Event extends HostActor.Command {}

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -31,7 +32,7 @@ record LifecycleOperations(VmContext vm) {
                 new SleepOperations(vm).continueAsWake(operation, reply);
             } else {
                 vm.queue.finish(operation);
-                startNow(false, reply);
+                startNow(false, reply, reply);
             }
         }));
     }
@@ -44,14 +45,26 @@ record LifecycleOperations(VmContext vm) {
                                     .restarts()
                                     .delayMs(transitions().record())
                                     .isPresent()) {
-                        startNow(true, reply -> {});
+                        startNow(true, refusal -> {}, started -> {});
                     }
                 })
                 .inBackground());
     }
 
-    private void startNow(boolean automatic, Consumer<VmReply> reply) {
-        if (reserveVolumes(vm.spec(), reply)) {
+    /** Starts a VM whose guest has requested a reboot. Another VM may have taken its volumes while it waited for its turn. */
+    void reboot() {
+        Consumer<VmReply> retry = refusal -> vm.after(RetryPolicy.STEADY.delay(), this::reboot);
+        if (transitions().reboots()) {
+            vm.queue.submit(Operation.instant(OperationKind.RESTART, retry, () -> {
+                if (transitions().reboots()) {
+                    startNow(true, retry, started -> {});
+                }
+            }));
+        }
+    }
+
+    private void startNow(boolean automatic, Consumer<VmReply> refusal, Consumer<VmReply> reply) {
+        if (reserveVolumes(vm.spec(), refusal)) {
             transitions().apply(new VmEvent.StartRequested(automatic), reply);
             vm.services.volumes().unreserve(vm.name);
         }
@@ -71,7 +84,7 @@ record LifecycleOperations(VmContext vm) {
         if (vm.state() == VmState.STARTING) {
             transitions().stopAfterStart(cause);
             vm.after(CANCELLED_START_WAIT, () -> {
-                if (vm.state() == VmState.STARTING) {
+                if (!graceful && vm.state() == VmState.STARTING) {
                     once.accept(VmReply.done(vm.name));
                 }
             });
@@ -110,8 +123,13 @@ record LifecycleOperations(VmContext vm) {
     /** Asks the guest to shut down, through its agent or its power button. The reply does not wait for the shutdown. */
     void shutDown(HostActor.Act request) {
         boolean button = request.verb() == HostActor.Verb.POWER_BUTTON;
+        // Behind a sleep that waits for a snapshot, a forced removal would run out of time to flush the volumes.
+        boolean suspending = vm.state() != VmState.STARTING && vm.queue.has(OperationKind::suspendsOrResumes);
         submit(
-                Operation.instant(OperationKind.ACCESS, request.replyTo()::tell, () -> askGuest(request, button)),
+                Operation.instant(
+                        suspending ? OperationKind.STOP : OperationKind.ACCESS,
+                        request.replyTo()::tell,
+                        () -> askGuest(request, button)),
                 button || hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
     }
 

@@ -8,8 +8,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** One entry of a VM's {@link OperationQueue}. Confined to the thread of its {@link VmActor}, apart from the
- * methods that ask about its cancellation. */
+/**
+ * One entry of a VM's {@link OperationQueue}. Confined to the thread of its {@link VmActor}, apart from the methods that
+ * ask about its cancellation.
+ */
 final class Operation {
     private final Consumer<VmReply> refusal;
     private final Consumer<Operation> body;

@@ -32,8 +32,8 @@ final class OperationTable {
             SNAPSHOT    W   .   C   C   W   W   W   W   W   W   W   W   R   W   R   .   .   .
             STORE       .   .   .   .   .   W   W   W   W   W   W   .   R   .   R   .   .   .
             CHANGE      W   C   C   C   W   W   W   W   W   W   W   W   R   R   R   .   .   R
-            PAUSE       W   W   C   C   W   W   W   W   W   W   W   W   R   W   R   W   W   W
-            SLEEP       W   W   C   C   W   W   W   W   W   W   W   W   R   W   R   W   W   W
+            PAUSE       W   C   C   C   W   W   W   W   W   W   W   W   R   W   R   W   W   W
+            SLEEP       W   C   C   C   W   W   W   W   W   W   W   W   R   W   R   W   W   W
             WAKE        W   W   C   C   W   W   W   W   W   W   W   W   R   W   R   W   W   W
             DEDUP       C   .   C   C   C   C   C   C   C   .   C   C   R   C   R   .   .   .
             MIGRATE_OUT R   R   C   C   R   R   R   R   R   R   R   R   R   R   R   .   .   .
@@ -49,6 +49,9 @@ final class OperationTable {
     private static final Duration MIGRATION_LIMIT = Duration.ofSeconds(12);
     /** Shorter than the timeouts of clients, so that they get the reason. */
     static final Duration SHORT_LIMIT = Duration.ofSeconds(18);
+
+    /** Shorter than the time for which the API waits for a start, a pause, a sleep or a wake. */
+    private static final Duration ACTION_LIMIT = Duration.ofSeconds(50);
 
     private static final Duration LONG_LIMIT = Duration.ofMinutes(2);
 
@@ -93,12 +96,14 @@ final class OperationTable {
             return Optional.empty();
         }
         boolean restarts = second == OperationKind.RESTART || second == OperationKind.RESTORE;
+        Duration transition = second == OperationKind.START ? ACTION_LIMIT : SHORT_LIMIT;
         return Optional.ofNullable(
                 switch (first) {
-                    case START -> restarts ? LONG_LIMIT : SHORT_LIMIT;
-                    case STOP, KILL -> restarts ? null : SHORT_LIMIT;
+                    case START -> restarts ? LONG_LIMIT : transition;
+                    case STOP, KILL -> restarts ? null : transition;
                     case MIGRATE_OUT -> SHORT_LIMIT;
-                    case SNAPSHOT, STORE -> LONG_LIMIT;
+                    case SNAPSHOT, STORE ->
+                        second == OperationKind.START || second.suspendsOrResumes() ? ACTION_LIMIT : LONG_LIMIT;
                     default -> null;
                 });
     }

@@ -92,7 +92,8 @@ final class ReleaseGate {
     }
 
     private boolean isStopping(String vm) {
-        return isIn(vm, VmState.STOPPING);
+        return isIn(vm, VmState.STOPPING)
+                || (isIn(vm, VmState.STARTING) && vms.get(vm).record().stoppedIn() != null);
     }
 
     private boolean isIn(String vm, VmState... states) {

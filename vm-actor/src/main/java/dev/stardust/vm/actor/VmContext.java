@@ -156,22 +156,15 @@ final class VmContext implements VmTransitions.Owner {
 
     @Override
     public void reboot() {
-        Runnable start = () -> {
-            if (transitions.reboots()) {
-                transitions.apply(new VmEvent.StartRequested(true), reply -> {});
-            }
-        };
-        if (transitions.reboots()) {
-            queue.submit(Operation.instant(
-                    OperationKind.RESTART, refusal -> after(WAIT_CHECK_INTERVAL, this::reboot), start));
-        }
+        new LifecycleOperations(this).reboot();
     }
 
-    /** A snapshot has moved its files out of the VM's directory by the time it needs them, so it need not end first. */
+    /** Storing a snapshot can take hours, so the removal does not wait for it. That of a running VM has its own links to the files. */
     @Override
     public CompletionStage<Void> endOperations() {
         queue.refuseAll(
-                kind -> true, VmReply.failed(name, ErrorCode.NOT_FOUND, "VM " + name + " is no longer on this host"));
+                kind -> kind != OperationKind.REMOVE,
+                VmReply.failed(name, ErrorCode.NOT_FOUND, "VM " + name + " is no longer on this host"));
         return queue.cancelAll(
                 kind -> kind != OperationKind.SNAPSHOT && kind != OperationKind.STORE && kind != OperationKind.REMOVE,
                 OperationKind.REMOVE);

@@ -64,6 +64,11 @@ class OperationTableTest {
     }
 
     @Test
+    void aGracefulStopDoesNotWaitForASuspensionThatItWouldHaveToUndo() {
+        assertRule(Set.of(PAUSE, SLEEP), Set.of(STOP), CANCELS);
+    }
+
+    @Test
     void onlyStopsCancelAUsersOperation() {
         assertRule(except(ALL, DEDUP), except(ALL, STOP, KILL, REMOVE), ALONGSIDE, WAITS, REFUSED);
     }
