@@ -33,7 +33,9 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VmSpec;
@@ -369,6 +371,53 @@ class ArchitectureTest {
                 List.of(),
                 MessageComparisons.inProduct(Cli.home()),
                 "use a code: a ReasonCode, an ErrorCode, an ErrorDetail or an exception type");
+    }
+
+    /** All other code calls the VM's {@code Driver}, or asks for the {@code Capability} that it depends on. */
+    @Test
+    void onlyValidationAndDisplayAskWhetherAVmIsAContainer() {
+        Map<String, String> allowed = Map.of(
+                "RuntimeFields.java", "validation: parses 'runtime', and rejects the fields of VMs",
+                "ContainerRules.java", "validation: the images, devices and volumes that a container may have",
+                "HostEntry.java", "validation: whether a host can run containers; display: its warning about limits",
+                "PackedVm.java", "validation: only the bundle of a container may lack a kernel",
+                "BundleReader.java", "validation: the bundle of a container needs a trusted signature",
+                "KernelChange.java", "validation: a container has no kernel to change",
+                "RestartReasons.java", "display: why a change needs a restart",
+                "VmViews.java", "display: the kernel that 'inspect' shows");
+        // The parts of the drivers outside vm.container: the tables that select a driver, and the worker's factory.
+        Set<String> drivers = Set.of(
+                "Hypervisor.java",
+                "Drivers.java",
+                "CreateMachine.java",
+                "WorkerRuntime.java",
+                "ContainerMachineFactory.java");
+
+        Set<String> asking = new TreeSet<>();
+        for (JavaClass type : product()) {
+            if (!isOfContainerDriver(type) && singlesOutContainers(type)) {
+                asking.add(type.getSource().orElseThrow().getFileName().orElseThrow());
+            }
+        }
+        asking.removeAll(drivers);
+        assertEquals(new TreeSet<>(allowed.keySet()), asking);
+    }
+
+    private static boolean isOfContainerDriver(JavaClass type) {
+        return type.getName().startsWith("dev.stardust.vm.container.");
+    }
+
+    /** {@code ContainerSupport} is exempt, because it describes a host and not a VM. */
+    private static boolean singlesOutContainers(JavaClass type) {
+        Set<String> questions = Set.of(
+                Hypervisor.class.getName() + "." + Hypervisor.CONTAINER.name(),
+                CreateMachine.class.getName() + ".container()");
+        return type.getAccessesFromSelf().stream()
+                        .anyMatch(
+                                access -> questions.contains(access.getTarget().getFullName()))
+                || type.getDirectDependenciesFromSelf().stream()
+                        .map(Dependency::getTargetClass)
+                        .anyMatch(used -> isOfContainerDriver(used) && !used.isEquivalentTo(ContainerSupport.class));
     }
 
     @Test
