@@ -111,9 +111,9 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage(PEKKO, RATIS, "io.aeron..", "java.net..", "java.nio.channels..");
 
-    static final ArchRule WORKERS_AND_PAGES_USE_NO_ACTORS = noClasses()
+    static final ArchRule SPECS_USE_NO_ACTORS = noClasses()
             .that()
-            .resideInAnyPackage("dev.stardust.vm.worker..", "dev.stardust.vm.spec..", "dev.stardust.migration.page..")
+            .resideInAPackage("dev.stardust.vm.spec..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(PEKKO, RATIS);
@@ -263,7 +263,7 @@ class ArchitectureTest {
             entry("vm.qemu.Monitor", "blocks on QEMU's QMP socket for the life of the VM"),
             entry("vm.qemu.SerialLine", "blocks on QEMU's serial socket for the life of the VM"),
             entry("vm.agent.AgentConnection", "blocks on a guest agent's socket, with a small stack"),
-            entry("vm.container.ShimConnection", "blocks on a shim's sockets for the life of the container"),
+            entry("vm.container.worker.ShimConnection", "blocks on a shim's sockets for the life of the container"),
             entry("vm.network.HostPorts", "the TCP and UDP relays block on their sockets, with small stacks"),
             entry("vm.worker.NodeConnection", "blocks on the socket between a node and a worker"),
             entry("vm.worker.WorkerServer", "blocks in accept"),
@@ -421,6 +421,32 @@ class ArchitectureTest {
     }
 
     @Test
+    void everyPackageOfVmsAndMigrationStatesItsProcess() {
+        assertEquals(Set.of(), ProcessRules.unmarkedPackages(product()), "add @RunsIn to package-info.java");
+    }
+
+    @Test
+    void workerCodeUsesNoNodeCodeActorsOrClusterState() {
+        assertEquals(Set.of(), ProcessRules.nodeCodeUsedByWorkers(product()));
+    }
+
+    @Test
+    void nodeCodeAndSharedCodeUseNoWorkerCode() {
+        assertEquals(Set.of(), ProcessRules.workerCodeUsedElsewhere(product()));
+    }
+
+    @Test
+    void newPublicTypesAreUsedByAnotherPackage() throws IOException {
+        Set<String> local = PublicTypes.usedOnlyInTheirPackage(product(), CLASSES);
+        Set<String> stale = PublicTypes.released();
+        stale.removeAll(local);
+        local.removeAll(PublicTypes.released());
+        assertAll(
+                () -> assertEquals(Set.of(), local, "no other package uses these types: make them non-public"),
+                () -> assertEquals(Set.of(), stale, "remove these types from " + PublicTypes.RELEASED));
+    }
+
+    @Test
     void packagesOutsideTheSupportedApiAreMarkedInternal() throws IOException {
         Set<String> unmarked = new TreeSet<>();
         product().forEach(type -> unmarked.add(type.getPackageName()));
@@ -501,7 +527,7 @@ class ArchitectureTest {
                 .toList();
     }
 
-    private static boolean startsInDeprecatedCode(Dependency dependency) {
+    static boolean startsInDeprecatedCode(Dependency dependency) {
         JavaClass origin = dependency.getOriginClass();
         // ArchUnit names the originating member only in the description: "Method <NAME> calls ...".
         String member = dependency.getDescription().replaceFirst("^[^<]*<(.*?)> .*", "$1");

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.UUID;
 
 /** A site in a local directory. Each write is atomic and durable, so a web server can serve it during a push. */
-public record DirectorySite(Path directory) implements Site {
+record DirectorySite(Path directory) implements Site {
     @Override
     public Optional<byte[]> read(String path, int maxBytes) throws IOException {
         return range(path, 0, maxBytes);

@@ -3,4 +3,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(NODE)
 package dev.stardust.migration.actor;
+
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;

@@ -1,5 +1,9 @@
 package dev.stardust.migration.core;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
+
 /**
  * The progress of a live migration's current copy round.
  *
@@ -8,6 +12,7 @@ package dev.stardust.migration.core;
  * @param total the pages and disk blocks in the round
  * @param micros the time since the round started
  */
+@RunsIn(BOTH)
 public record RoundSoFar(int round, long done, long total, long micros) {
     /** The progress before the first round. */
     public static final RoundSoFar NONE = new RoundSoFar(0, 0, 0, 0);

@@ -1,5 +1,9 @@
 package dev.stardust.migration.core;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
+
 /**
  * The statistics of one completed copy round of a live migration.
  *
@@ -15,6 +19,7 @@ package dev.stardust.migration.core;
  * @param micros the round's duration
  * @param dirtyPages pages and disk blocks that were dirty at the end, which the next round must send
  */
+@RunsIn(BOTH)
 public record RoundStats(
         int round,
         long scannedPages,

@@ -1,5 +1,9 @@
 package dev.stardust.migration.core;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
+
 /**
  * The throttling of a guest that dirties memory faster than a live migration can send it. QEMU calls this
  * auto-converge.
@@ -7,6 +11,7 @@ package dev.stardust.migration.core;
  * @param percent the share of time for which the guest is paused
  * @param holdMs the length of each pause
  */
+@RunsIn(BOTH)
 public record Slowing(int percent, int holdMs) {
     public Slowing {
         if (percent < 1 || percent > 99 || holdMs < 1 || holdMs > 1_000) {

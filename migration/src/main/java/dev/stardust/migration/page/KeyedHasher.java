@@ -1,9 +1,12 @@
 package dev.stardust.migration.page;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.hypervisor.memory.PageHasher;
+import dev.stardust.vm.process.RunsIn;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +21,7 @@ import java.util.HexFormat;
  * for one key in 2^128. The hash is the BLAKE3 of those bytes, because the NH output alone would reveal page content to
  * anyone with the key.
  */
+@RunsIn(BOTH)
 public final class KeyedHasher implements PageHasher {
     private static final int KEY_BYTES = 32;
     private static final int BATCH = 64;

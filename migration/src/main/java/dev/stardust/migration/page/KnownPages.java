@@ -1,11 +1,14 @@
 package dev.stardust.migration.page;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.hypervisor.memory.TouchedPages;
+import dev.stardust.vm.process.RunsIn;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -26,6 +29,7 @@ import org.agrona.UnsafeApi;
  * numbers are 32-bit little-endian. The source does not trust an index, but only sends its numbers back to the target
  * that wrote them.
  */
+@RunsIn(BOTH)
 public final class KnownPages implements AutoCloseable {
     /** The maximum number of entries, which covers 4 GiB. */
     public static final int MOST = 1 << 20;

@@ -1,11 +1,15 @@
 package dev.stardust.migration.page;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import jnr.ffi.annotations.IgnoreError;
 
 /**
  * The binding to the native page copy and hash routines in {@code src/pages/pages.c}. It is public only because jnr-ffi
  * implements it from another class loader.
  */
+@RunsIn(BOTH)
 public interface PageLibrary {
     /** Copies a page and returns its mask: see {@link LinePacking}. The destination must be 16-byte aligned. */
     @IgnoreError

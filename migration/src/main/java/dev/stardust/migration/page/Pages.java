@@ -1,11 +1,15 @@
 package dev.stardust.migration.page;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.libc.PackedLibrary;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import org.agrona.UnsafeApi;
 
 /** Copies, clears and compares single 4 KiB pages at native addresses. The caller must have validated the addresses. */
+@RunsIn(BOTH)
 final class Pages {
     static final int SIZE = 4096;
 

@@ -2,7 +2,6 @@ package dev.stardust.migration.worker;
 
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.migration.worker.MigrationOps.Handover;
-import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.nio.file.Path;
@@ -30,18 +29,10 @@ final class MachineMigration {
             return sending.started();
         }
         CompletableFuture<?> before = stopSending();
-        sending = new SendSession(vm, session, parsed(session), transports, Path.of(aeronFolder));
+        sending = new SendSession(
+                vm, session, SessionJson.read(session, StreamSession.class), transports, Path.of(aeronFolder));
         sending.start(before);
         return sending.started();
-    }
-
-    private static StreamSession parsed(String session) {
-        try {
-            return Json.read(session, StreamSession.class);
-        } catch (IllegalArgumentException e) {
-            // Omit the session text, because it contains a secret.
-            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "the target's stream session is malformed");
-        }
     }
 
     synchronized SendSession sender() {

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
@@ -8,6 +9,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.page.KeyedHasher;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
@@ -106,6 +108,7 @@ public final class MigrationOps {
      * @param aeronFolder the directory of this host's media driver
      * @param session the result of {@link #RECEIVE_START}
      */
+    @RunsIn(BOTH)
     public record SendStart(String aeronFolder, String session) {}
 
     /**
@@ -114,6 +117,7 @@ public final class MigrationOps {
      * @param round the round's number, from 1
      * @param slowing the throttling during the round, which older workers reject; null for none
      */
+    @RunsIn(BOTH)
     public record Round(int round, @JsonInclude(JsonInclude.Include.NON_NULL) Slowing slowing) {
         /** Creates a round without throttling. */
         public Round(int round) {
@@ -129,6 +133,7 @@ public final class MigrationOps {
      * @param known the files of the {@link KnownPages} index offered to the source, in order
      * @param inPlace whether the source may let the machine's memory start as the first of those files
      */
+    @RunsIn(BOTH)
     public record ReceiveStart(
             String aeronFolder, String endpoint, boolean sealed, List<String> known, boolean inPlace) {
         public ReceiveStart {
@@ -160,6 +165,7 @@ public final class MigrationOps {
      *     BLAKE3 index
      */
     @JsonInclude(JsonInclude.Include.NON_NULL)
+    @RunsIn(BOTH)
     public record Known(String index, String key, Boolean inPlace) {
         /** Creates a request for a BLAKE3 index. */
         public Known(String index) {
@@ -168,6 +174,7 @@ public final class MigrationOps {
     }
 
     /** The arguments of {@link #SEND_PACE}. */
+    @RunsIn(BOTH)
     public record Pace(int mibPerSecond) {}
 
     /**

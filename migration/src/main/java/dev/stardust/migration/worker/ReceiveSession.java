@@ -13,7 +13,6 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.worker.MigrationOps.Handover;
-import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerException;
@@ -124,7 +123,7 @@ final class ReceiveSession {
                     .add(transports.lease(Path.of(asked.aeronFolder()), asked.endpoint()))
                     .transport();
             receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
-            ObjectNode session = (ObjectNode) Json.tree(receiver.session());
+            ObjectNode session = SessionJson.tree(receiver.session());
             opened.complete(new MigrationOps.Opened(
                     session.put(MigrationOps.LOG_TIMES, true).toString()));
             receive(guest);

@@ -23,7 +23,6 @@ import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.page.RoundCounts;
 import dev.stardust.migration.worker.MigrationOps.Handover;
-import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.worker.HostedMachine;
@@ -102,8 +101,9 @@ final class SendSession {
         this.stream = stream;
         this.transports = transports;
         this.aeronFolder = aeronFolder;
-        this.takesOver =
-                Json.read(session, JsonNode.class).path(MigrationOps.TAKES_OVER).asBoolean();
+        this.takesOver = SessionJson.read(session, JsonNode.class)
+                .path(MigrationOps.TAKES_OVER)
+                .asBoolean();
         this.replicated = vm.disks().stream()
                 .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
                 .toList();
@@ -254,7 +254,9 @@ final class SendSession {
         encoder = resources.add(
                 new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
-        if (Json.read(session, JsonNode.class).path(MigrationOps.LOG_TIMES).asBoolean()) {
+        if (SessionJson.read(session, JsonNode.class)
+                .path(MigrationOps.LOG_TIMES)
+                .asBoolean()) {
             logTimes = resources.add(
                     new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
         }

@@ -1,6 +1,6 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.vm.export.ExportOps;
+import dev.stardust.vm.export.worker.ExportOps;
 import dev.stardust.vm.worker.WorkerOp;
 import dev.stardust.vm.worker.WorkerRuntime;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package dev.stardust.ops.member;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.Leftovers;
 import java.io.IOException;
 import java.nio.file.Path;
 

@@ -9,7 +9,7 @@ import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.disk.MissedExtents;
 import dev.stardust.vm.disk.Outbox;
-import dev.stardust.vm.persistence.worker.MemoryOps;
+import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.worker.DeviceFault;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.WorkersListener;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.export.ExportOps;
-import dev.stardust.vm.export.MoveOps;
-import dev.stardust.vm.persistence.worker.MemoryOps;
+import dev.stardust.vm.export.worker.ExportOps;
+import dev.stardust.vm.export.worker.MoveHandlers;
+import dev.stardust.vm.persistence.worker.MemoryHandlers;
 import dev.stardust.vm.worker.WorkerOp;
 import dev.stardust.vm.worker.WorkerRuntime;
 import java.io.IOException;
@@ -29,8 +29,8 @@ public final class WorkerMain {
         Map<String, WorkerOp> ops = new HashMap<>(MigrationOps.all());
         ops.putAll(ExportOps.vmExport());
         ops.putAll(ExportOps.diskLayers());
-        ops.putAll(MoveOps.all());
-        ops.putAll(MemoryOps.all());
+        ops.putAll(MoveHandlers.all());
+        ops.putAll(MemoryHandlers.all());
         return ops;
     }
 }

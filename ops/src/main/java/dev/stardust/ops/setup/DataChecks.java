@@ -5,7 +5,7 @@ import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Checks.Finding;
-import dev.stardust.vm.worker.Leftovers;
+import dev.stardust.vm.cleanup.Leftovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -11,7 +11,6 @@ import dev.stardust.vm.actor.PressureRequest;
 import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.worker.Throttle;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -45,7 +44,7 @@ record Remedies(PressureHost host) {
                         .thenCompose(set -> Hosts.later(INFLATION, () -> CompletableFuture.completedStage(null)));
             case DEFLATE -> local(reply -> new PressureRequest.Balloon(vm, false, reply));
             case MOVE -> move(vm);
-            case THROTTLE -> Throttle.request(host.workers().machine(vm).orElseThrow());
+            case THROTTLE -> host.workers().machine(vm).orElseThrow().throttle();
             case PAUSE -> local(reply -> new SleepRequest.Pause(vm, SleepRequest.Reason.WAITING, reply));
             case SLEEP -> reported(vm, local(reply -> new SleepRequest.Sleep(vm, SleepRequest.Reason.WAITING, reply)));
             case SLEEP_IDLE -> local(reply -> new SleepRequest.Sleep(vm, SleepRequest.Reason.IDLE, reply));

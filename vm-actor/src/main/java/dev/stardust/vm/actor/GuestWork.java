@@ -8,8 +8,10 @@ import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestCopies;
 import dev.stardust.vm.guest.GuestServices;
 import dev.stardust.vm.guest.GuestSessions;
+import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -19,6 +21,8 @@ import java.util.function.LongSupplier;
  * messages and {@link GuestServices}, which does the work.
  */
 public final class GuestWork implements AutoCloseable {
+    private static final Duration DISK_REQUEST_TIMEOUT = Duration.ofSeconds(30);
+
     private final GuestServices services;
 
     /**
@@ -37,8 +41,11 @@ public final class GuestWork implements AutoCloseable {
 
     /** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */
     public void relayDiskRequests(Workers workers) {
-        agents().onSetUp((vm, agent) -> DiskRelay.start(
-                agent, request -> DiskSharingOp.send(workers.machine(vm).orElseThrow(), request)));
+        agents().onSetUp((vm, agent) -> DiskRelay.start(agent, request -> workers.machine(vm)
+                .orElseThrow()
+                .request(DiskSharingOp.NAME, new DiskSharingOp.Payload(request), DISK_REQUEST_TIMEOUT)
+                .thenApply(response -> WorkerCodec.fromTree(response, DiskSharingOp.Payload.class)
+                        .bytes())));
     }
 
     GuestAgents agents() {

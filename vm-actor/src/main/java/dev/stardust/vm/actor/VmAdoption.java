@@ -1,7 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.Leftovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Set;

@@ -1,2 +1,11 @@
-/** The container driver's profile, and a container's machine in its worker. Internal: not part of the supported API. */
+/**
+ * The capabilities of containers.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+@RunsIn(BOTH)
 package dev.stardust.vm.container;
+
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;

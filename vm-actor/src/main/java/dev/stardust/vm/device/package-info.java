@@ -4,4 +4,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(BOTH)
 package dev.stardust.vm.device;
+
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;

@@ -1,6 +1,9 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.vm.export.ExportOps;
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.export.worker.ExportOps;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.worker.WorkerOp;
 import java.util.Map;
 
@@ -10,6 +13,7 @@ import java.util.Map;
  * guest runs, and copies only the changed pages during the pause. The node then converts both to chunks while the guest
  * runs again.
  */
+@RunsIn(BOTH)
 public final class BaseExport {
     /** Pre-copies RAM into the directory given as {@code folder}. The next export must name the same directory. */
     public static final String AHEAD = "base.ahead";

@@ -1,11 +1,15 @@
 package dev.stardust.vm.disk;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.vm.export.ExportOps;
+import dev.stardust.vm.export.worker.ExportOps;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.worker.WorkerOp;
 import java.util.Map;
 
 /** The worker operations that manage the copy-on-write layers of disks in use: their names and argument type. */
+@RunsIn(BOTH)
 public final class DiskOps {
     /** Creates the next layer of every disk in advance, so that freezing is fast. */
     public static final String PREPARE = "disks.prepare";

@@ -1,9 +1,12 @@
 package dev.stardust.vm.disk;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.hypervisor.boot.ImageReader;
 import dev.stardust.hypervisor.boot.IsoBootConfig;
 import dev.stardust.hypervisor.boot.IsoImage;
+import dev.stardust.vm.process.RunsIn;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,6 +15,7 @@ import java.nio.file.Path;
 import org.agrona.BufferUtil;
 
 /** Extracts the kernel and initrd from an ISO image that is stored in a {@link Volume}. */
+@RunsIn(NODE)
 public final class IsoVolume {
     private static final int COPY_BYTES = 256 << 10;
 

@@ -1,7 +1,10 @@
 package dev.stardust.vm.disk;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.vm.process.RunsIn;
 import java.util.function.BiConsumer;
 
 /**
@@ -10,6 +13,7 @@ import java.util.function.BiConsumer;
  * @param root id of the disk's manifest, in hex
  * @param extents the extent numbers, at most {@link #MOST}
  */
+@RunsIn(BOTH)
 public record MissedExtents(String root, int[] extents) {
     /** The event for extents that were read. Older workers report only the misses of the memory cache. */
     public static final String SHARED = "sharedMisses";

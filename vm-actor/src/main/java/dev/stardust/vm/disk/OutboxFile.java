@@ -1,10 +1,13 @@
 package dev.stardust.vm.disk;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.chunk.file.BulkInputStream;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.vm.process.RunsIn;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -23,6 +26,7 @@ import java.util.Arrays;
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(BOTH)
 public final class OutboxFile implements AutoCloseable {
     /** As a disk offset, with which a plain file starts, this is out of range. */
     private static final byte[] MAGIC = "SDOUTBX1".getBytes(StandardCharsets.US_ASCII);

@@ -3,4 +3,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(BOTH)
 package dev.stardust.vm.driver;
+
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;

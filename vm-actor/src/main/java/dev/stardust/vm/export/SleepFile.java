@@ -19,7 +19,7 @@ import java.util.Optional;
  * <p>Internal: not part of the supported API.
  */
 public final class SleepFile implements AutoCloseable {
-    static final int PIECE_BYTES = 256 << 10;
+    public static final int PIECE_BYTES = 256 << 10;
 
     private static final String ENCRYPTED = ".enc";
     private static final int MAGIC = 0x5344534c; // "SDSL"
@@ -37,12 +37,12 @@ public final class SleepFile implements AutoCloseable {
     private long position = HEADER_BYTES;
 
     /** Receives a range of the content. */
-    interface Ranges {
+    public interface Ranges {
         void accept(long offset, ByteBuffer data) throws IOException;
     }
 
     /** Writes the content of a new file. */
-    interface Content {
+    public interface Content {
         void writeTo(SleepFile file) throws IOException;
     }
 
@@ -61,7 +61,7 @@ public final class SleepFile implements AutoCloseable {
     }
 
     /** Creates a file, without syncing it. */
-    static void create(Path path, long sizeBytes, Content content) throws IOException {
+    public static void create(Path path, long sizeBytes, Content content) throws IOException {
         Optional<FileKey> fileKey = FileKey.forNew(path);
         try (SleepFile out = new SleepFile(NativeFile.create(fileKey.isEmpty() ? path : encrypted(path)))) {
             if (fileKey.isEmpty()) {
@@ -77,7 +77,7 @@ public final class SleepFile implements AutoCloseable {
         }
     }
 
-    void write(long offset, long address, long bytes) throws IOException {
+    public void write(long offset, long address, long bytes) throws IOException {
         if (key == null) {
             file.write(offset, address, bytes);
             return;
@@ -96,7 +96,7 @@ public final class SleepFile implements AutoCloseable {
     }
 
     /** Reads the encrypted form of a file whose content has at most {@code maxBytes}. */
-    static void decrypt(Path path, long maxBytes, Ranges ranges) throws IOException {
+    public static void decrypt(Path path, long maxBytes, Ranges ranges) throws IOException {
         try (SleepFile in = new SleepFile(NativeFile.openRead(encrypted(path)))) {
             ByteBuffer header = ByteBuffer.allocateDirect(HEADER_BYTES);
             in.file.read(0, Libc.address(header), HEADER_BYTES);

@@ -128,7 +128,7 @@ public final class MemoryMeter {
     }
 
     private static CompletableFuture<Optional<MemoryLocation>> locate(RemoteMachine machine) {
-        return MemoryLocation.of(machine)
+        return machine.locateMemory()
                 .thenApply(Optional::of)
                 .exceptionallyCompose(failure ->
                         Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP

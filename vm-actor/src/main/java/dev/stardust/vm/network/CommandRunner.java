@@ -1,9 +1,13 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.util.List;
 
 /** Runs the host's network tools, such as ip and nft. */
 @FunctionalInterface
+@RunsIn(BOTH)
 public interface CommandRunner {
     /**
      * Runs a program and waits for it to exit.

@@ -1,7 +1,10 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.vm.process.RunsIn;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -15,6 +18,7 @@ import java.util.stream.IntStream;
  * @param protocol udp, or null for tcp
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
+@RunsIn(BOTH)
 public record PortForward(int hostPort, int guestPort, String address, String protocol) {
     /** The highest port. */
     public static final int MAX = 65_535;

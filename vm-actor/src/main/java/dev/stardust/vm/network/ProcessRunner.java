@@ -1,5 +1,8 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -9,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** Runs the host's network tools as child processes, with a timeout of two minutes. */
+@RunsIn(BOTH)
 public final class ProcessRunner implements CommandRunner {
     private static final long DEADLINE_SECONDS = 120;
     private static final Map<String, String> PACKAGES = Map.of(

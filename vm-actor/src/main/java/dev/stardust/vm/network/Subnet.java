@@ -1,5 +1,8 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -9,6 +12,7 @@ import java.util.regex.Pattern;
  * @param address the network address, as 32 bits
  * @param prefixLength 0 to 32
  */
+@RunsIn(BOTH)
 public record Subnet(int address, int prefixLength) {
     private static final Pattern ADDRESS = Pattern.compile("(\\d{1,3})\\.(\\d{1,3})\\.(\\d{1,3})\\.(\\d{1,3})");
     private static final int MAX_OCTET = 255;

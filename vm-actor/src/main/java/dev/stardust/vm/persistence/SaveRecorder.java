@@ -8,7 +8,7 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.save.BootState;
-import dev.stardust.vm.persistence.worker.MemoryOps;
+import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

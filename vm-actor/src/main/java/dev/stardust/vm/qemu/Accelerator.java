@@ -1,6 +1,11 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
+
 /** A QEMU accelerator, under QEMU's own name. */
+@RunsIn(BOTH)
 public enum Accelerator {
     /** Software emulation, available on any host. */
     TCG("tcg,thread=multi", 1),

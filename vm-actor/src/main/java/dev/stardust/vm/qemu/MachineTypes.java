@@ -1,8 +1,11 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +16,7 @@ import java.util.regex.Pattern;
 /**
  * Selects the QEMU machine type for this host. A saved state can be loaded only into the machine type that saved it.
  */
+@RunsIn(BOTH)
 final class MachineTypes {
     /** The preferred type. Newer QEMU versions still support it, so guests can migrate to them. */
     static final String PREFERRED = "pc-q35-7.2";

@@ -1,5 +1,8 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,6 +15,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /** Finds external programs on the host's PATH and restricts their environment. */
+@RunsIn(BOTH)
 public final class Programs {
     private static final String USUAL = "/usr/bin:/bin";
 

@@ -1,12 +1,16 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.sandbox.Landlock;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
 /** Adds the Landlock rules for the system files that QEMU needs. */
+@RunsIn(BOTH)
 public final class QemuFiles {
     /** Firmware, name resolution files and CPU information. */
     private static final List<String> READ = List.of(

@@ -1,8 +1,11 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.process.RunsIn;
 import java.util.Collections;
 import java.util.List;
 
@@ -17,6 +20,7 @@ import java.util.List;
  * @param forwards QEMU hostfwd rules for published ports
  * @param control handles {@link dev.stardust.hypervisor.machine.Machine#tell} for this device
  */
+@RunsIn(BOTH)
 public record QemuPart(
         String name, List<String> words, BlockBackend drive, String socket, List<String> forwards, Control control) {
     public QemuPart {

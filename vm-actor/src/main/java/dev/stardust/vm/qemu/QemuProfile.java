@@ -1,11 +1,15 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.process.RunsIn;
 import java.util.EnumSet;
 import java.util.Set;
 
 /** QEMU, with any accelerator. Internal: not part of the supported API. */
+@RunsIn(BOTH)
 public enum QemuProfile implements DriverProfile {
     INSTANCE;
 

@@ -1,6 +1,9 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.util.Set;
 
@@ -11,6 +14,7 @@ import java.util.Set;
  * @param accelerator the accelerator that would be used
  * @param why the path of QEMU, or the reason why it is unusable
  */
+@RunsIn(BOTH)
 public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
     /**
      * Checks for the required programs.

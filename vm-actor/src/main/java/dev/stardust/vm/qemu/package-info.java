@@ -4,4 +4,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(WORKER)
 package dev.stardust.vm.qemu;
+
+import static dev.stardust.vm.process.ProcessKind.WORKER;
+
+import dev.stardust.vm.process.RunsIn;

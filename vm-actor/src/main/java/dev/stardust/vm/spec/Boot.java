@@ -1,8 +1,11 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.boot.BootModule;
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -19,6 +22,7 @@ import java.util.stream.Stream;
  * @param isoEntry number, title or id of an entry in the CD's boot menu; null for the default entry
  * @param modules Multiboot modules; omitted from JSON when empty, because older workers reject the field
  */
+@RunsIn(BOTH)
 public record Boot(
         String kernel,
         String initrd,

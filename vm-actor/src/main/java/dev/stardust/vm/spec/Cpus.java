@@ -1,7 +1,10 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.annotation.JsonCreator;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
+import dev.stardust.vm.process.RunsIn;
 
 /**
  * The vCPUs of a VM.
@@ -9,6 +12,7 @@ import dev.stardust.hypervisor.kvm.CpuTemplate;
  * @param count the number of vCPUs
  * @param template the CPU model that the guest sees
  */
+@RunsIn(BOTH)
 public record Cpus(int count, CpuTemplate template) {
     /** One vCPU of the host's CPU model. */
     public static final Cpus ONE = of(1);

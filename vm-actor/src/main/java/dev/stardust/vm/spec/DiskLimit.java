@@ -1,7 +1,10 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
+import dev.stardust.vm.process.RunsIn;
 
 /**
  * The I/O rate limit of a disk.
@@ -9,6 +12,7 @@ import dev.stardust.hypervisor.ratelimit.RateLimit;
  * @param mibPerSecond maximum throughput in MiB per second, 0 for no limit
  * @param iops maximum requests per second, 0 for no limit
  */
+@RunsIn(BOTH)
 public record DiskLimit(int mibPerSecond, int iops) {
     /** No limit. */
     public static final DiskLimit NONE = new DiskLimit(0, 0);

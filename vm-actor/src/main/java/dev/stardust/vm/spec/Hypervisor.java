@@ -1,13 +1,17 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.vm.container.ContainerProfile;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.kvm.KvmProfile;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.qemu.QemuProfile;
 import java.util.Locale;
 
 /** The hypervisor that runs a VM. */
+@RunsIn(BOTH)
 public enum Hypervisor {
     /** The host chooses: {@link #KVM} if that can run the guest, otherwise {@link #QEMU}. */
     AUTO,

@@ -1,5 +1,9 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
+
 /**
  * The persistent memory of a VM: memory in addition to its RAM, whose content survives a reboot.
  *
@@ -13,6 +17,7 @@ package dev.stardust.vm.spec;
  * @param secureBoot whether only a verified kernel receives the regions
  * @param content the regions that a clone, a restore or a reset starts with; otherwise null
  */
+@RunsIn(BOTH)
 public record PersistentMemory(
         int sizeMib,
         int maxMib,

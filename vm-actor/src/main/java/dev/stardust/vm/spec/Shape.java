@@ -1,5 +1,8 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +22,7 @@ import java.util.stream.Stream;
  * @param detached the disks and network interfaces that the guest does not see. They keep their positions in the spec,
  *     so that the later ones keep their names
  */
+@RunsIn(BOTH)
 public record Shape(
         int maxCpus,
         int maxMemoryMib,

@@ -1,5 +1,8 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -11,6 +14,7 @@ import java.util.regex.Pattern;
  * @param manifest id of its manifest, hex
  * @param linux whether it is a Linux kernel, which some KVM hosts cannot run
  */
+@RunsIn(BOTH)
 public record StoredBootFile(String manifest, boolean linux) {
 
     private static final Pattern NAME = Pattern.compile("stored(-linux)?:([0-9a-f]{64})");

@@ -1,5 +1,9 @@
 package dev.stardust.vm.spec;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
+
 /**
  * A save of persistent memory in the chunk store: part of a snapshot, a checkpoint or a replica.
  *
@@ -10,6 +14,7 @@ package dev.stardust.vm.spec;
  * @param sequence the sequence number of the oldest acceptable save in the file
  * @param approved identifies the boot configuration that may receive the regions; null without Secure Boot
  */
+@RunsIn(BOTH)
 public record StoredSave(String manifest, String key, long sequence, String approved) {
     /** Persistent memory without regions. */
     public static final StoredSave EMPTY = new StoredSave(null, null, 0, null);

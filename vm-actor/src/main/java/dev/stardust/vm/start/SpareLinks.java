@@ -1,6 +1,6 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.vm.worker.Leftovers;
+import dev.stardust.vm.cleanup.Leftovers;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
@@ -8,6 +10,7 @@ import dev.stardust.hypervisor.memory.Arrival;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -19,6 +22,7 @@ import java.util.function.ToLongFunction;
  * Lazy loading of the RAM or DAX window of a KVM VM whose files are still being fetched. Runs in the worker and wraps the
  * userfaultfd handler in {@code src/memory/arrive.c}.
  */
+@RunsIn(BOTH)
 public final class ArrivingRam implements Arrival {
     static final Path DEVICE = Path.of("/dev/userfaultfd");
 

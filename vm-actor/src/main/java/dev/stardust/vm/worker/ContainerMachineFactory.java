@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.vm.container.ContainerMachine;
+import dev.stardust.vm.container.worker.ContainerMachine;
 import dev.stardust.vm.disk.DiskOpener;
 import java.io.IOException;
 import java.util.List;

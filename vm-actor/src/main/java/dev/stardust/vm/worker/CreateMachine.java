@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonSetter;
@@ -9,6 +11,7 @@ import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
@@ -36,6 +39,7 @@ import java.util.stream.IntStream;
  * @param container whether the machine is a container, whose shim the node starts
  * @param ksm true if KSM may merge the guest's pages, otherwise null
  */
+@RunsIn(BOTH)
 public record CreateMachine(
         String vm,
         long epoch,

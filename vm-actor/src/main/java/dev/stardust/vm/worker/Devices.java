@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.annotation.JsonAnyGetter;
 import com.fasterxml.jackson.annotation.JsonAnySetter;
 import com.fasterxml.jackson.annotation.JsonInclude;
@@ -8,6 +10,7 @@ import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.device.SharedFolder;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +22,7 @@ import java.util.Map;
  * @param folders shared host directories
  * @param others the host's settings for the remaining devices, keyed by {@link DeviceKind#key}
  */
+@RunsIn(BOTH)
 public record Devices(
         List<Nic> nics,
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<SharedFolder> folders,

@@ -1,7 +1,10 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.spec.DiskLimit;
 import java.nio.file.Path;
 
@@ -18,6 +21,7 @@ import java.nio.file.Path;
  * @param limit the I/O rate limit
  * @param replicated whether a flush waits for other hosts
  */
+@RunsIn(BOTH)
 public record DiskFiles(
         String extents,
         String delta,

@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -9,6 +12,7 @@ import java.util.Comparator;
 import java.util.stream.Stream;
 
 /** Deletes directory trees. */
+@RunsIn(BOTH)
 public final class FileTree {
     private FileTree() {}
 

@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,6 +15,7 @@ import java.util.Arrays;
  * followed by that many bytes. Each direction has one thread and one small direct buffer, which stops the JDK from
  * caching a large buffer per thread.
  */
+@RunsIn(BOTH)
 final class Frames {
     /** The most bytes one frame may hold: 16 MiB. */
     static final int MAX_LENGTH = 16 << 20;

@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.hypervisor.memory.ProcessMemory;
+import dev.stardust.vm.process.RunsIn;
 import java.util.Collection;
 
 /**
@@ -11,6 +14,7 @@ import java.util.Collection;
  * @param workerBytes workers, excluding guest RAM
  * @param nodeBytes the node process
  */
+@RunsIn(NODE)
 public record HostMemory(long guestBytes, long hypervisorBytes, long workerBytes, long nodeBytes) {
     /** Measures the node, these worker pids and their child processes. */
     static HostMemory of(Collection<Long> workers) {

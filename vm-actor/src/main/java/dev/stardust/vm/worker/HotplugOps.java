@@ -1,18 +1,17 @@
 package dev.stardust.vm.worker;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.background.Background;
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.machine.MachineLayout;
+import dev.stardust.vm.process.RunsIn;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 
 /**
  * The worker operations that change a running machine. Each returns a {@link Status}.
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(BOTH)
 public final class HotplugOps {
     /** Applies a {@link Change}. */
     public static final String CHANGE = "hotplugChange";
@@ -37,31 +36,4 @@ public final class HotplugOps {
      * @param pluggedMib the memory that the guest has plugged on each NUMA node
      */
     public record Status(MachineLayout layout, List<String> disks, List<Integer> pluggedMib, int balloonMib) {}
-
-    static Map<String, WorkerOp> all() {
-        return Map.of(
-                CHANGE,
-                        (args, vm, events) ->
-                                run(vm, () -> vm.changer().apply(vm, WorkerCodec.fromTree(args, Change.class), events)),
-                STATUS, (args, vm, events) -> run(vm, () -> {}),
-                DISK_GREW,
-                        (args, vm, events) -> run(vm, () -> vm.changer()
-                                .machine()
-                                .get()
-                                .diskGrew(args.path("serial").asText())));
-    }
-
-    private static CompletionStage<JsonNode> run(HostedMachine vm, Runnable step) {
-        if (vm.spec().layout() == null) {
-            throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm.name() + " has no hotplug");
-        }
-        return CompletableFuture.supplyAsync(
-                () -> {
-                    synchronized (vm.changer()) {
-                        step.run();
-                        return WorkerCodec.toTree(vm.changer().status(vm));
-                    }
-                },
-                Background.shared().executor("hotplug"));
-    }
 }

@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +18,7 @@ import org.slf4j.LoggerFactory;
  * isolation is not needed. The node still uses their sockets. These workers are not sandboxed, and they stop when this
  * launcher is closed or the process exits.
  */
+@RunsIn(NODE)
 public final class InProcessWorkers implements WorkerLauncher, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessWorkers.class);
 

@@ -1,7 +1,10 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.vm.process.RunsIn;
 
 /**
  * The state of a machine, as last reported by its worker.
@@ -9,6 +12,7 @@ import dev.stardust.hypervisor.machine.MachineStatus;
  * @param tag the text that the node last attached to it
  * @param reason why it is in that phase, may be empty
  */
+@RunsIn(BOTH)
 public record MachineInfo(String vm, long epoch, String tag, MachineStatus.Phase phase, String reason) {
     /** Returns why the machine has ended or failed. Internal: not part of the supported API. */
     public EndCause cause() {

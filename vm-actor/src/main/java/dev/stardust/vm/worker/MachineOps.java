@@ -45,9 +45,9 @@ final class MachineOps implements AutoCloseable {
         this.table = table;
         this.factory = factory;
         this.extensions = new HashMap<>(extensions);
-        this.extensions.putAll(HotplugOps.all());
-        this.extensions.put(MemoryLocation.OPERATION, (args, vm, sink) -> MemoryLocation.report(vm.machine()));
-        this.extensions.put(Throttle.OPERATION, (args, vm, sink) -> Throttle.perform(vm));
+        this.extensions.putAll(HotplugHandlers.all());
+        this.extensions.put(Protocol.LOCATE_MEMORY, (args, vm, sink) -> MemoryReport.locate(vm.machine()));
+        this.extensions.put(Protocol.THROTTLE, (args, vm, sink) -> Throttle.perform(vm));
         this.events = events;
         this.own = new HashMap<>(Map.ofEntries(
                 entry(Protocol.CREATE, body -> empty(create(body))),

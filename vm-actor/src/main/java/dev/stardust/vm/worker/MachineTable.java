@@ -5,48 +5,25 @@ import java.io.UncheckedIOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /**
  * Tracks the machines of a worker. It keeps an empty marker file {@code vms/NAME@EPOCH} for each, so that the node can
  * tell which VMs were lost if the worker dies. The files need no fsync, because a power loss also ends the machines.
  */
 final class MachineTable {
-    private static final String FOLDER = "vms";
     private final Path folder;
     private final Map<String, HostedMachine> machines = new HashMap<>();
     private final Set<String> reserved = new HashSet<>();
     private boolean closed;
 
     MachineTable(Path workerDir) throws IOException {
-        folder = workerDir.resolve(FOLDER);
+        folder = workerDir.resolve(MachineMarkers.FOLDER);
         Files.createDirectories(folder);
-    }
-
-    /** A VM that a worker held. */
-    record Held(String vm, long epoch) {}
-
-    /** Reads the marker files in a worker's directory. */
-    static List<Held> left(Path workerDir) throws IOException {
-        Path folder = workerDir.resolve(FOLDER);
-        List<Held> held = new ArrayList<>();
-        if (Files.isDirectory(folder)) {
-            try (Stream<Path> files = Files.list(folder)) {
-                for (Path file : files.toList()) {
-                    String[] parts = file.getFileName().toString().split("@", 2);
-                    if (parts.length == 2 && parts[1].matches("[0-9]{1,18}")) {
-                        held.add(new Held(parts[0], Long.parseLong(parts[1])));
-                    }
-                }
-            }
-        }
-        return held;
     }
 
     /** Reserves a name for a machine that is about to be created. */

@@ -1,16 +1,24 @@
 package dev.stardust.vm.worker;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.machine.ChildProcess;
 import dev.stardust.hypervisor.machine.DeviceReport;
+import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
+import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.ProcessMemory;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.vm.qemu.QemuMachine;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,5 +55,28 @@ final class MemoryReport {
             LOG.warn("cannot measure the memory use of VM {}: {}", machine.name(), e.getMessage());
             return Optional.empty();
         }
+    }
+
+    static CompletionStage<JsonNode> locate(Machine machine) {
+        return machine.status().thenApply(status -> {
+            if (status.phase() == MachineStatus.Phase.CREATED) {
+                throw new WorkerException(WorkerException.Code.CONFLICT, machine.name() + " has not started yet");
+            }
+            return WorkerCodec.toTree(new MemoryLocation(
+                    machine instanceof LocalMachine local ? ranges(local) : List.of(),
+                    machine instanceof ChildProcess process ? process.processId() : 0));
+        });
+    }
+
+    private static List<MemoryLocation.Range> ranges(LocalMachine machine) {
+        List<MemoryBlock> added = machine instanceof ExtensibleMachine more ? more.addedMemory() : List.of();
+        Stream<MemoryLocation.Range> blocks = Stream.concat(machine.memory().blocks().stream(), added.stream())
+                .map(block -> new MemoryLocation.Range(block.address(), block.sizeBytes(), block.file()))
+                .distinct();
+        return Stream.concat(
+                        blocks,
+                        machine.memory().windows().stream()
+                                .map(window -> new MemoryLocation.Range(window.address(), window.sizeBytes(), -1)))
+                .toList();
     }
 }

@@ -1,8 +1,11 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.util.Locale;
 
@@ -10,6 +13,7 @@ import java.util.Locale;
  * A message between a node and a worker: a request, a reply or an event. Decoding anything else throws {@link
  * IOException}.
  */
+@RunsIn(BOTH)
 sealed interface Message {
     /** Longest name of an operation or event. */
     int MAX_NAME_LENGTH = 64;

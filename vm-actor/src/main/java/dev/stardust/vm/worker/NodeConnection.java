@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayDeque;
@@ -8,6 +11,7 @@ import java.util.ArrayDeque;
  * One end of the Unix socket between a node and a worker, with one reader thread and one writer thread. Sending never
  * blocks. A peer that lets the send queue fill up is disconnected, so a frozen node cannot stall a VM.
  */
+@RunsIn(BOTH)
 final class NodeConnection implements AutoCloseable {
     /** Called on the reading thread. */
     interface Handler {

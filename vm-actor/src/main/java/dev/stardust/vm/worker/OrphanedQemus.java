@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -13,6 +16,7 @@ import java.util.stream.Stream;
  * Kills the QEMU processes of a dead worker on systems whose kernel does not do so. The worker records each child as an
  * empty file {@code child-PID-START} in its directory.
  */
+@RunsIn(BOTH)
 final class OrphanedQemus {
     private static final Pattern NAME = Pattern.compile("child-([0-9]{1,18})-([0-9]{1,18})");
 

@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.hypervisor.libc.HostFacts;
+import dev.stardust.vm.process.RunsIn;
 import java.util.Optional;
 
 /**
@@ -8,6 +11,7 @@ import java.util.Optional;
  *
  * @param startTicks see {@link HostFacts#startOf}
  */
+@RunsIn(BOTH)
 record ProcessId(long pid, long startTicks) {
     /** Returns the process with that pid, if it is running. */
     static Optional<ProcessId> of(long pid) {

@@ -1,10 +1,14 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
 
 /** Fingerprints a class path, so that a node can recognize workers from another installation or build. */
+@RunsIn(BOTH)
 final class ProgramFiles {
     private ProgramFiles() {}
 

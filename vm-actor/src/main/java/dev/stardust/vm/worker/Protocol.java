@@ -1,12 +1,16 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.vm.process.RunsIn;
 import java.util.List;
 
 /** Operation names and message bodies of the node-worker protocol; see {@code docs/internals/formats-worker.md}. */
+@RunsIn(BOTH)
 final class Protocol {
     /** Incremented for every incompatible change. */
     static final int VERSION = 3;
@@ -33,6 +37,8 @@ final class Protocol {
     static final String SHUTDOWN = "shutdown";
     static final String FENCE = "fence";
     static final String DATA_KEY = "dataKey";
+    static final String LOCATE_MEMORY = "memory.locate";
+    static final String THROTTLE = "memory.throttle";
 
     /** The event for a machine's phase change. Its body is a {@link MachineInfo}. */
     static final String MACHINE_EVENT = "machine";

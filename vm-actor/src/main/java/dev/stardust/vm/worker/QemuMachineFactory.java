@@ -45,7 +45,7 @@ final class QemuMachineFactory implements MachineFactory, DeviceMaker<QemuPart> 
             QemuHost host = new QemuHost(
                     spec.qemu(),
                     Blake3::hashPages,
-                    confined && HostSystem.IS_LINUX ? WorkerFiles.ofQemu(spec) : null,
+                    confined && HostSystem.IS_LINUX ? SandboxFiles.ofQemu(spec) : null,
                     afterStart,
                     spec.mergesPages());
             QemuSpec whole = new QemuSpec(

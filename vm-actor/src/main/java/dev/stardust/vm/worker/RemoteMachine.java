@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.DeviceReport;
@@ -9,9 +11,11 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -19,6 +23,7 @@ import java.util.concurrent.CompletionStage;
  * The node's proxy for a machine in a worker process. It stays valid across reconnections and moves, and every call
  * fails once the worker is dead. Stages complete on the connection's thread, so callbacks must be short.
  */
+@RunsIn(NODE)
 public final class RemoteMachine implements Machine {
     private final Workers workers;
     private volatile WorkerHandle worker;
@@ -145,6 +150,20 @@ public final class RemoteMachine implements Machine {
     public CompletionStage<JsonNode> request(String op, Object args, Duration timeout) {
         return moved.thenCompose(
                 done -> worker.request(op, new Protocol.Extension(name, epoch, WorkerCodec.toTree(args)), timeout));
+    }
+
+    /** Asks where the machine's memory is. Fails until the machine has run. Internal: not part of the supported API. */
+    public CompletionStage<MemoryLocation> locateMemory() {
+        return request(Protocol.LOCATE_MEMORY, Map.of(), Duration.ofSeconds(10))
+                .thenApply(reply -> WorkerCodec.fromTree(reply, MemoryLocation.class));
+    }
+
+    /**
+     * Stops the vCPUs briefly. Completes when the guest has stopped, so that a further request extends the stop.
+     * Internal: not part of the supported API.
+     */
+    public CompletionStage<?> throttle() {
+        return request(Protocol.THROTTLE, Map.of(), Duration.ofSeconds(30));
     }
 
     /** Adopts the worker's epoch and tag, which an earlier node process may have set. */

@@ -1,6 +1,11 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;
+
 /** The node's handle on a worker's process or thread. It works even if the worker does not respond. */
+@RunsIn(NODE)
 public interface RunningWorker {
     /** Returns the id of the process that contains the worker. */
     long pid();

@@ -1,10 +1,13 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -16,6 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Handles the events of one worker, on the {@link Workers} thread. */
+@RunsIn(NODE)
 final class SlotObserver implements WorkerHandle.Observer {
     private static final Logger log = LoggerFactory.getLogger(Workers.class);
 

@@ -1,8 +1,11 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
@@ -16,6 +19,7 @@ import org.slf4j.LoggerFactory;
  * The placeholder VM directory of a dedicated worker that is started before its VM is known. Landlock rules follow a
  * directory rather than its name, so swapping it with the VM's directory gives the worker access to that VM.
  */
+@RunsIn(BOTH)
 final class SpareDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(SpareDirectory.class);
     private static final int SYS_RENAMEAT2 = 316;

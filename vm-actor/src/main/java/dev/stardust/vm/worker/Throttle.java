@@ -4,8 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.MachineStatus;
-import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -14,23 +12,12 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * Stops a guest's vCPUs for a moment. Unlike a pause, this writes no record, works during a snapshot or a migration, and
  * ends even if the node dies.
- *
- * <p>Internal: not part of the supported API.
  */
-public final class Throttle {
-    static final String OPERATION = "memory.throttle";
-
+final class Throttle {
     /** Other operations on the machine wait this long. */
     private static final long STOP_NS = TimeUnit.MILLISECONDS.toNanos(150);
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
     private Throttle() {}
-
-    /** Completes when the guest has stopped, so that a further request extends the stop. */
-    public static CompletionStage<?> request(RemoteMachine machine) {
-        return machine.request(OPERATION, Map.of(), TIMEOUT);
-    }
 
     static CompletionStage<JsonNode> perform(HostedMachine vm) {
         ExtensibleMachine machine = vm.machineAs(ExtensibleMachine.class);

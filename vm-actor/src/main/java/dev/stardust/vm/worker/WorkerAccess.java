@@ -1,8 +1,11 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +25,7 @@ import java.util.stream.Collectors;
  * @param userNetwork whether QEMU may open TCP connections
  * @param ports the TCP ports that QEMU may listen on
  */
+@RunsIn(NODE)
 public record WorkerAccess(Map<String, Boolean> volumes, boolean connects, boolean userNetwork, Set<Integer> ports) {
     private static final String KIND = "worker-access";
     private static final int VERSION = 1;

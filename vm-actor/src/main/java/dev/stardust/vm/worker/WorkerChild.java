@@ -1,10 +1,15 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;
+
 /**
  * A worker that runs as a separate process.
  *
  * @param child the JVM's handle on it, or null if an earlier node process started it
  */
+@RunsIn(NODE)
 record WorkerChild(ProcessId process, Process child) implements RunningWorker {
     @Override
     public long pid() {

@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -17,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * The node's end of one connection to a worker. It matches replies to requests, and stages complete on its reader
  * thread.
  */
+@RunsIn(NODE)
 final class WorkerClient implements AutoCloseable {
     /** Called on the reading thread. */
     interface Listener {

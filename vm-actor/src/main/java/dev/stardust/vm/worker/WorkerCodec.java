@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -8,9 +10,11 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 
 /** Converts records to and from the CBOR encoding of the node-worker protocol. */
+@RunsIn(BOTH)
 public final class WorkerCodec {
     /** Limits tokens as well as bytes, so that a frame of tiny tokens cannot exhaust a worker's small heap. */
     private static final StreamReadConstraints LIMITS = StreamReadConstraints.builder()

@@ -1,10 +1,14 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.vm.process.RunsIn;
 import java.io.UncheckedIOException;
 
 /** A request to a worker failed; {@link #code()} is for programs, the message for the user. */
+@RunsIn(BOTH)
 public final class WorkerException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.hypervisor.libc.DeadManTimer;
+import dev.stardust.vm.process.RunsIn;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -10,6 +13,7 @@ import java.util.stream.Stream;
  * Sends the host's lease deadline to fenced workers, which the kernel kills at that time so that their VMs can fail
  * over safely. Used only on the {@link Workers} thread.
  */
+@RunsIn(NODE)
 final class WorkerFence {
     /** The deadline before the node has set one. */
     private static final long UNKNOWN = -1;

@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -10,6 +13,7 @@ import java.nio.file.Path;
  * @param startTicks see {@link ProcessId}
  * @param protocol the worker's protocol version
  */
+@RunsIn(BOTH)
 record WorkerFile(String id, long pid, long startTicks, int protocol) {
     static final String NAME = "worker.json";
     private static final String KIND = "worker";

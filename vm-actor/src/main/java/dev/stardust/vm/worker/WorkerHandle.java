@@ -1,9 +1,12 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -13,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
  * Keeps the node connected to one worker process, reconnecting as needed, and detects when the worker dies. All methods
  * except {@link #request} run on the {@link Workers} thread.
  */
+@RunsIn(NODE)
 final class WorkerHandle {
     private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(20).growing(1.25, Duration.ofSeconds(1));
 

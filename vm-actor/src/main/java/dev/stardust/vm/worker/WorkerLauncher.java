@@ -1,10 +1,14 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Path;
 
 /** Starts workers for a node, as processes or, in tests, as threads. */
 @FunctionalInterface
+@RunsIn(NODE)
 public interface WorkerLauncher {
     /**
      * Starts a worker in a directory that does not exist yet. Returns before the worker listens on its socket there.

@@ -1,8 +1,11 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.hypervisor.sandbox.Confinement;
+import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -17,6 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Starts a worker process in its own directory, and finds it again after the node restarts. */
+@RunsIn(NODE)
 final class WorkerProcess {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerProcess.class);
     private static final int LOG_TAIL_BYTES = 2_000;

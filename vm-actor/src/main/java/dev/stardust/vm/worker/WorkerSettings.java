@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -20,6 +23,7 @@ import java.util.stream.Stream;
  * @param requestTimeout how long a request may take
  * @param confined whether workers are sandboxed; see {@code docs/internals/security.md}
  */
+@RunsIn(NODE)
 public record WorkerSettings(
         Path workersDir,
         String nodeId,

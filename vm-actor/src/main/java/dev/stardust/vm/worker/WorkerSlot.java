@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -10,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
  * The state that {@link Workers} tracks for one worker. {@code unwanted} lists VMs whose creation was reported as
  * failed and that must be destroyed if they appear.
  */
+@RunsIn(NODE)
 final class WorkerSlot {
     final boolean strict;
     final boolean qemu;

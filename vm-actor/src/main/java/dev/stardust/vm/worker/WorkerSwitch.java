@@ -1,7 +1,10 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.process.RunsIn;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -17,6 +20,7 @@ import java.util.stream.Stream;
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(NODE)
 public final class WorkerSwitch implements AutoCloseable {
     private static final long EXIT_TIMEOUT_S = 30;
 

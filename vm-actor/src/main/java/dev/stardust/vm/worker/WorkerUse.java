@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
 
 /**
@@ -12,6 +15,7 @@ import java.nio.file.Path;
  * @param fenced whether it is killed when its host's lease expires
  * @param takesOver whether it continues a running VM, which does not have all devices of {@code only} yet
  */
+@RunsIn(NODE)
 public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean fenced, boolean takesOver) {
     private static final String FENCED = "f-";
     private static final String STRICT = "strict-";

@@ -1,10 +1,13 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +36,7 @@ import org.slf4j.LoggerFactory;
  * Manages a node's worker processes, which run its VMs. Workers outlive the node process, and {@link #open} reconnects
  * to them and their machines. Thread-safe: one internal thread owns the state.
  */
+@RunsIn(NODE)
 public final class Workers implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Workers.class);
     private static final Duration END_TIMEOUT = Duration.ofSeconds(30);
@@ -321,7 +325,7 @@ public final class Workers implements AutoCloseable {
         slot.found = true;
         try {
             // Register the VMs before the worker responds, so that none is started twice if it never does.
-            for (MachineTable.Held held : MachineTable.left(folder)) {
+            for (MachineMarkers.Held held : MachineMarkers.left(folder)) {
                 register(slot, new MachineInfo(held.vm(), held.epoch(), "", Phase.RUNNING, ""));
             }
         } catch (IOException e) {
@@ -519,7 +523,7 @@ public final class Workers implements AutoCloseable {
     void cleanUpDeadWorker(Path folder, String reason, boolean wanted) {
         try {
             OrphanedQemus.kill(folder);
-            for (MachineTable.Held held : wanted ? List.<MachineTable.Held>of() : MachineTable.left(folder)) {
+            for (MachineMarkers.Held held : wanted ? List.<MachineMarkers.Held>of() : MachineMarkers.left(folder)) {
                 lost(
                         folder.getFileName().toString(),
                         new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));

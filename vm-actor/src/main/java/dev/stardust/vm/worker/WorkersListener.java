@@ -1,8 +1,12 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.process.RunsIn;
 
 /** Receives machine events from {@link Workers}. All callbacks run on one thread and must not block. */
+@RunsIn(NODE)
 public interface WorkersListener {
     /** A machine changed its phase, or was found in another phase after a reconnection. */
     void machineChanged(MachineInfo machine);

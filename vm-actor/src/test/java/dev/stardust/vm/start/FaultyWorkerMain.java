@@ -1,7 +1,7 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.vm.export.ExportOps;
-import dev.stardust.vm.export.MoveOps;
+import dev.stardust.vm.export.worker.ExportOps;
+import dev.stardust.vm.export.worker.MoveHandlers;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerOp;
 import dev.stardust.vm.worker.WorkerRuntime;
@@ -19,7 +19,7 @@ final class FaultyWorkerMain {
         Path worker = Path.of(args[0]);
         Path run = DataLayout.run(worker.getParent().getParent());
         Map<String, WorkerOp> ops = new HashMap<>(ExportOps.diskLayers());
-        MoveOps.all()
+        MoveHandlers.all()
                 .forEach((name, op) -> ops.put(name, (body, vm, events) -> {
                     Predicate<String> injected =
                             fault -> run.resolve(fault + "-" + name).toFile().delete();

@@ -12,7 +12,7 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.export.ExportOps;
+import dev.stardust.vm.export.worker.ExportOps;
 import dev.stardust.vm.spec.Cpus;
 import java.io.IOException;
 import java.lang.reflect.Proxy;

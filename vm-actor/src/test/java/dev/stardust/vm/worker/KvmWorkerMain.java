@@ -1,6 +1,6 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.export.ExportOps;
+import dev.stardust.vm.export.worker.ExportOps;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;

@@ -221,7 +221,7 @@ class QemuWorkerTest {
         Path disks = Files.createDirectories(data.resolve("segments")).resolve("1");
         Files.writeString(disks, "text");
         List<Boolean> opened = Confinement.run(
-                WorkerFiles.ofQemu(own),
+                SandboxFiles.ofQemu(own),
                 () -> List.of(opens(own.boot().kernel()), opens(other.boot().kernel()), opens(disks.toString())));
         assertEquals(List.of(true, false, false), opened);
     }

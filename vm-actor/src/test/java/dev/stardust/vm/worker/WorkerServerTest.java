@@ -106,7 +106,7 @@ class WorkerServerTest {
         ask(first, "setTag", new Protocol.SetTag("a", 1, 4, "OUTGOING"));
         assertEquals(WorkerException.Code.CONFLICT, refusal(first, "resume", new Protocol.Vm("a", 1)));
         assertEquals(WorkerException.Code.BAD_REQUEST, refusal(first, "setTag", new Protocol.SetTag("a", 4, 3, "x")));
-        assertEquals(List.of(new MachineTable.Held("a", 4)), MachineTable.left(folder));
+        assertEquals(List.of(new MachineMarkers.Held("a", 4)), MachineMarkers.left(folder));
         first.close();
 
         WorkerClient second = connect();
@@ -270,7 +270,7 @@ class WorkerServerTest {
         ask(client, "shutdown", new Protocol.Shutdown(true));
         serving.join(30_000);
         assertTrue(!serving.isAlive());
-        assertEquals(List.of(), MachineTable.left(folder));
+        assertEquals(List.of(), MachineMarkers.left(folder));
         client.close();
     }
 

@@ -9,7 +9,7 @@ import jnr.ffi.LibraryOption;
  * AES-256-GCM on native memory, by OpenSSL. The JDK's cipher is fast only once the C2 compiler has seen it, and a
  * worker restores its VM in its first second. Not thread-safe.
  */
-public final class Gcm implements AutoCloseable {
+final class Gcm implements AutoCloseable {
     static final int KEY_BYTES = 32;
     static final int NONCE_BYTES = 12;
     static final int TAG_BYTES = 16;

@@ -1,6 +1,11 @@
 /**
- * The encrypted save files of persistent memory, and the region table that they contain.
+ * The encrypted save files of persistent memory, their region table, and the requests that load and save them.
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(BOTH)
 package dev.stardust.vm.persistence.save;
+
+import static dev.stardust.vm.process.ProcessKind.BOTH;
+
+import dev.stardust.vm.process.RunsIn;

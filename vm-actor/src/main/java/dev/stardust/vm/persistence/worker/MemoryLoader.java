@@ -4,6 +4,7 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.vm.persistence.save.Commit;
+import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.persistence.save.SaveFormat;
 import dev.stardust.vm.persistence.save.SaveReader;

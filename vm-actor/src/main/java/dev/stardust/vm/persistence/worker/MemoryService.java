@@ -14,6 +14,7 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.worker.EventSink;
 import dev.stardust.vm.worker.HostedMachine;

@@ -3,4 +3,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(WORKER)
 package dev.stardust.vm.persistence.worker;
+
+import static dev.stardust.vm.process.ProcessKind.WORKER;
+
+import dev.stardust.vm.process.RunsIn;

@@ -11,6 +11,7 @@ import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.vm.persistence.save.BootState;
+import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.persistence.save.Region;
 import dev.stardust.vm.persistence.save.SaveFormat;
 import dev.stardust.vm.spec.PersistentMemory;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.container;
+package dev.stardust.vm.container.worker;
 
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.hypervisor.machine.LocalMachine;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.DiskOps;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.driver;
+package dev.stardust.vm.disk;
 
 /** A machine whose file systems the host has mounted. A snapshot freezes them instead of pausing it. Methods block. */
 public interface MountedDisks {

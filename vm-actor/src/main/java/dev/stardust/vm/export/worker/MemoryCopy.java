@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.hypervisor.libc.Libc;

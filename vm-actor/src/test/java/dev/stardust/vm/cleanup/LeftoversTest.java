@@ -1,4 +1,4 @@
-package dev.stardust.vm.worker;
+package dev.stardust.vm.cleanup;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;

@@ -1,18 +1,6 @@
-package dev.stardust.vm.persistence.worker;
+package dev.stardust.vm.persistence.save;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.vm.persistence.save.BootState;
-import dev.stardust.vm.persistence.save.Commit;
 import dev.stardust.vm.spec.PersistentMemory;
-import dev.stardust.vm.worker.WorkerCodec;
-import dev.stardust.vm.worker.WorkerException;
-import dev.stardust.vm.worker.WorkerOp;
-import java.io.IOException;
-import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 
 /** The worker operations on a VM's persistent memory. Unless noted, they take no arguments and return a {@link Report}. */
 public final class MemoryOps {
@@ -83,39 +71,4 @@ public final class MemoryOps {
     public record Report(Commit state, String problem) {}
 
     private MemoryOps() {}
-
-    private interface Work {
-        Report on(MemoryService memory, JsonNode args) throws IOException;
-    }
-
-    /** Returns the operations by name. */
-    public static Map<String, WorkerOp> all() {
-        return Map.of(
-                OPEN,
-                        (args, vm, events) ->
-                                run(() -> MemoryService.open(vm, events, WorkerCodec.fromTree(args, Open.class))),
-                STATUS, op((memory, args) -> memory.report()),
-                SAVE, op((memory, args) -> memory.save()),
-                FINISH, op((memory, args) -> memory.finish()),
-                BALLOON,
-                        op((memory, args) -> memory.setBalloon(
-                                WorkerCodec.fromTree(args, Value.class).value())),
-                CONFIRM,
-                        op((memory, args) -> memory.confirm(
-                                WorkerCodec.fromTree(args, Value.class).value())));
-    }
-
-    private static WorkerOp op(Work work) {
-        return (args, vm, events) -> run(() -> work.on(MemoryService.of(vm), args));
-    }
-
-    private static CompletionStage<JsonNode> run(Callable<Report> work) {
-        return CompletableFuture.supplyAsync(() -> {
-            try {
-                return WorkerCodec.toTree(work.call());
-            } catch (Exception e) {
-                throw new WorkerException(WorkerException.Code.MACHINE, Causes.text(e), e);
-            }
-        });
-    }
 }

@@ -1,4 +1,4 @@
-package dev.stardust.vm.container;
+package dev.stardust.vm.container.worker;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.console.ConsoleServer;
@@ -18,8 +18,8 @@ import dev.stardust.hypervisor.nbd.NbdServer;
 import dev.stardust.hypervisor.platform.SerialLog;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
-import dev.stardust.vm.container.ShimConnection.Request;
-import dev.stardust.vm.driver.MountedDisks;
+import dev.stardust.vm.container.worker.ShimConnection.Request;
+import dev.stardust.vm.disk.MountedDisks;
 import dev.stardust.vm.qemu.RetryingDisks;
 import java.util.ArrayList;
 import java.util.List;

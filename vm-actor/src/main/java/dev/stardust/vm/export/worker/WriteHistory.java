@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;

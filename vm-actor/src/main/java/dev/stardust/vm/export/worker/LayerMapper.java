@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.libc.MappedMemory;

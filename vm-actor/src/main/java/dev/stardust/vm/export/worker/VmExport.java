@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
@@ -11,8 +11,8 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.BaseExport.Reply;
 import dev.stardust.vm.disk.BaseExport.Taken;
+import dev.stardust.vm.disk.MountedDisks;
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.MountedDisks;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerCodec;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

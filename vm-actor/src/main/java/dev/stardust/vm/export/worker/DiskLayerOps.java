@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -8,6 +8,7 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.DiskOps.Layer;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.export.DiskSharingOp;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
@@ -44,7 +45,7 @@ final class DiskLayerOps {
                 DiskOps.ENCRYPT,
                 (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm)),
                 DiskSharingOp.NAME,
-                (args, vm, events) -> DiskSharingOp.handle(args, vm),
+                (args, vm, events) -> DiskSharingHandler.handle(args, vm),
                 DiskOps.GROW,
                 one((disk, none) -> disk.grow()),
                 DiskOps.REBASE,

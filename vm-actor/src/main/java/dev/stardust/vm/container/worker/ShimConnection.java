@@ -1,4 +1,4 @@
-package dev.stardust.vm.container;
+package dev.stardust.vm.container.worker;
 
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.libc.Libc;

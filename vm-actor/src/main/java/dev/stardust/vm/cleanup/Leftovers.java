@@ -1,6 +1,7 @@
-package dev.stardust.vm.worker;
+package dev.stardust.vm.cleanup;
 
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.export;
+package dev.stardust.vm.export.worker;
 
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
@@ -7,6 +7,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.export.MoveOps;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import java.io.IOException;
