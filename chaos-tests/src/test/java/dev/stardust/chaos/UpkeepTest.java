@@ -225,6 +225,9 @@ class UpkeepTest {
                     && going.path("percent").asInt() > 0
                     && going.path("leftMs").asLong() > 0;
         });
+        operator.await("/vms/slow", "operation", "%");
+        String listed = operator.out("ps");
+        assertTrue(listed.matches("(?s).*\nslow +outgoing [^\n]* migrating to node-2, [0-9]+%.*"), listed);
         operator.out("migrate slow --cancel");
         operator.out("deployment rm --force slow");
     }
