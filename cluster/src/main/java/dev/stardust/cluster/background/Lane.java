@@ -69,7 +69,9 @@ public final class Lane extends AbstractExecutorService {
     @Override
     public void execute(Runnable task) {
         if (!offer(task)) {
-            throw new RejectedExecutionException("the " + name + " queue is " + (shutdown ? "closed" : "full"));
+            throw shutdown
+                    ? new ClosedException(name)
+                    : new RejectedExecutionException("the " + name + " queue is full");
         }
     }
 
@@ -211,7 +213,7 @@ public final class Lane extends AbstractExecutorService {
             try {
                 task.run();
             } catch (Throwable e) {
-                if (shutdown && e instanceof RuntimeException) {
+                if (e instanceof ClosedException || (shutdown && e instanceof RuntimeException)) {
                     log().debug("a task of {} failed during the shutdown", name, e);
                 } else {
                     log().error("a task of {} failed", name, e);
@@ -264,6 +266,15 @@ public final class Lane extends AbstractExecutorService {
     /** Looked up on demand, so that a command that logs nothing does not load the logging library. */
     private static Logger log() {
         return LoggerFactory.getLogger(Lane.class);
+    }
+
+    /** A delayed task of another lane gets this if its component has been closed meanwhile, which is no error. */
+    private static final class ClosedException extends RejectedExecutionException {
+        private static final long serialVersionUID = 1;
+
+        ClosedException(String lane) {
+            super("the " + lane + " queue is closed");
+        }
     }
 
     /** A delayed or periodic task. */
