@@ -38,8 +38,7 @@ final class MachineTypes {
     /** Returns this host's machine type. QEMU is queried once per process. */
     static String here() throws IOException {
         if (here == null) {
-            String qemu =
-                    Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString();
+            String qemu = Programs.require(Programs.QEMU, "qemu-system-x86").toString();
             try {
                 here = choose(new ProcessRunner().run(qemu, "-machine", "help"));
             } catch (NetworkException e) {

@@ -19,6 +19,12 @@ import java.util.stream.Stream;
 public final class Programs {
     private static final String USUAL = "/usr/bin:/bin";
 
+    /** The program that makes the kernel kill QEMU when its parent thread exits. */
+    static final String SETPRIV = "setpriv";
+
+    /** From the Debian package qemu-system-x86. */
+    static final String QEMU = "qemu-system-x86_64";
+
     private Programs() {}
 
     /** Searches the PATH for a program. */

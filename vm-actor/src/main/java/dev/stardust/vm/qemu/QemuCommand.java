@@ -15,9 +15,6 @@ import java.util.stream.Collectors;
 
 /** Builds the QEMU command line for a machine. Socket paths are relative, because QEMU runs in the VM's directory. */
 final class QemuCommand {
-    /** From the Debian package qemu-system-x86. */
-    static final String PROGRAM = "qemu-system-x86_64";
-
     /** The virtio-serial port of the guest agent; see docs/internals/formats-agent.md. */
     static final String AGENT_PORT = "dev.stardust.agent";
 

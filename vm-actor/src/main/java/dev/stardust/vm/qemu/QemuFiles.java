@@ -34,7 +34,7 @@ public final class QemuFiles {
                 files.read(Path.of(path));
             }
         }
-        files.execute(Programs.require(RunningQemu.SETPRIV, "util-linux"))
-                .execute(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86"));
+        files.execute(Programs.require(Programs.SETPRIV, "util-linux"))
+                .execute(Programs.require(Programs.QEMU, "qemu-system-x86"));
     }
 }

@@ -26,12 +26,12 @@ public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
         Accelerator accelerator = wanted != null ? wanted : best(HostSystem.HERE, System.getProperty("os.arch"), kvm);
         try {
             if (HostSystem.IS_LINUX) {
-                Programs.require(RunningQemu.SETPRIV, "util-linux");
+                Programs.require(Programs.SETPRIV, "util-linux");
             }
             return new QemuSupport(
                     true,
                     accelerator,
-                    Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
+                    Programs.require(Programs.QEMU, "qemu-system-x86").toString());
         } catch (IOException e) {
             return new QemuSupport(false, accelerator, e.getMessage());
         }

@@ -25,8 +25,6 @@ final class RunningQemu {
     private static final long COMMAND_MS = 10_000;
     private static final long QUIT_MS = 2_000;
     private static final long OUTPUT_WAIT_MS = 1_000;
-    /** The program that makes the kernel kill QEMU when its parent thread exits. */
-    static final String SETPRIV = "setpriv";
 
     /** RAM is passed as standard input, because QEMU may not open the worker's file descriptors. */
     private static final String INPUT = "/proc/self/fd/0";
@@ -75,10 +73,10 @@ final class RunningQemu {
         MachineSpec machine = spec.machine();
         List<String> words = new ArrayList<>();
         if (HostSystem.IS_LINUX) {
-            words.add(Programs.require(SETPRIV, "util-linux").toString());
+            words.add(Programs.require(Programs.SETPRIV, "util-linux").toString());
             words.addAll(List.of("--pdeathsig", "KILL"));
         }
-        words.add(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
+        words.add(Programs.require(Programs.QEMU, "qemu-system-x86").toString());
         String memoryName = shared ? INPUT : memoryPath;
         words.addAll(QemuCommand.of(spec, host.accelerator(), MachineTypes.here(), memoryName, machine.boot() == null));
         if (HostSystem.IS_LINUX) {

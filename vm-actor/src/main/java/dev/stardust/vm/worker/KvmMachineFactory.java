@@ -101,7 +101,7 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
     }
 
     private static boolean isConfined() {
-        return System.getProperty(WorkerRuntime.CONFINED) != null;
+        return System.getProperty(Protocol.CONFINED) != null;
     }
 
     private static void addMemory(KvmMachine machine, PersistentBlock block) {

@@ -3,7 +3,6 @@ package dev.stardust.vm.worker;
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.process.RunsIn;
@@ -45,6 +44,29 @@ final class Protocol {
 
     /** The event for a device that stopped because of a driver error. Its body is a {@link DeviceFault}. */
     static final String FAULT_EVENT = "deviceFault";
+
+    static final String SOCKET_NAME = "sock";
+
+    /**
+     * The system property that enables the worker's seccomp filter. The value {@link #CONNECTS} also allows connect(2).
+     */
+    static final String CONFINED = "stardust.confined";
+
+    static final String CONNECTS = "connects";
+
+    /** The values for workers that start QEMU. A worker for one QEMU installs the strict filter once that QEMU runs. */
+    static final String STARTS_MANY = "starts-many";
+
+    static final String STARTS_ONE = "starts-one";
+
+    /** The system property that tells a dedicated worker that its VM's memory is loaded lazily. */
+    static final String ARRIVES = "stardust.arrives";
+
+    /** The system property that makes a worker create a {@code DeadManTimer} before seccomp forbids it. */
+    static final String FENCED = "stardust.fenced";
+
+    /** The system property of a worker that {@linkplain WorkerUse#takesOver takes over} a running VM. */
+    static final String TAKES_OVER = "stardust.takesOver";
 
     private Protocol() {}
 
@@ -93,6 +115,6 @@ final class Protocol {
     /** Body of {@code shutdown}. */
     record Shutdown(boolean force) {}
 
-    /** Body of {@code fence}: when the worker is to be killed, by {@link DeadManTimer}. */
+    /** Body of {@code fence}: when the worker is to be killed, by {@code DeadManTimer}. */
     record Fence(long atNs) {}
 }

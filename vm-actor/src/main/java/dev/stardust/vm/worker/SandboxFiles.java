@@ -50,7 +50,7 @@ final class SandboxFiles {
     static Landlock ofQemu(CreateMachine vm) throws IOException {
         Landlock files = system().execute(jspawnhelper(Path.of(System.getProperty("java.home"))));
         QemuFiles.add(files);
-        if (Boolean.getBoolean(WorkerRuntime.TAKES_OVER)) {
+        if (Boolean.getBoolean(Protocol.TAKES_OVER)) {
             // QEMU inherits the worker's rules, which allow only this VM's present and planned interfaces.
             files.connect().listenAnywhere();
         } else {

@@ -46,8 +46,7 @@ final class WorkerClient implements AutoCloseable {
     /** Throws {@link IOException} if the worker is not listening. */
     static WorkerClient connect(Path workerDir, Listener listener) throws IOException {
         String id = workerDir.getFileName().toString();
-        SocketChannel channel =
-                SocketChannel.open(UnixDomainSocketAddress.of(workerDir.resolve(WorkerRuntime.SOCKET_NAME)));
+        SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(workerDir.resolve(Protocol.SOCKET_NAME)));
         WorkerClient client = new WorkerClient(id, channel, listener);
         client.connection.start("worker-" + id);
         return client;

@@ -40,7 +40,7 @@ final class WorkerProcess {
      * Confinement#run}.
      */
     static Process spawn(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
-        Path socket = folder.resolve(WorkerRuntime.SOCKET_NAME);
+        Path socket = folder.resolve(Protocol.SOCKET_NAME);
         if (socket.toString().getBytes(StandardCharsets.UTF_8).length > MAX_SOCKET_PATH_BYTES) {
             throw new IOException("the socket path " + socket + " is longer than the Unix limit of "
                     + MAX_SOCKET_PATH_BYTES + " bytes: choose a data directory with a shorter path");
@@ -79,16 +79,16 @@ final class WorkerProcess {
         command.add("-XX:ErrorFile=" + folder.resolve("hs_err.log"));
         command.add("-Djava.io.tmpdir=" + temp(folder));
         if (settings.confined()) {
-            command.add("-D" + WorkerRuntime.CONFINED + "=" + limits(use));
+            command.add("-D" + Protocol.CONFINED + "=" + limits(use));
             if (use.only() != null && use.only().arrives()) {
-                command.add("-D" + WorkerRuntime.ARRIVES + "=true");
+                command.add("-D" + Protocol.ARRIVES + "=true");
             }
         }
         if (use.takesOver()) {
-            command.add("-D" + WorkerRuntime.TAKES_OVER + "=true");
+            command.add("-D" + Protocol.TAKES_OVER + "=true");
         }
         if (use.fenced()) {
-            command.add("-D" + WorkerRuntime.FENCED + "=true");
+            command.add("-D" + Protocol.FENCED + "=true");
         }
         command.addAll(settings.javaOptions());
         command.add("-cp");
@@ -100,9 +100,9 @@ final class WorkerProcess {
 
     private static String limits(WorkerUse use) {
         if (use.qemu()) {
-            return use.only() == null ? WorkerRuntime.STARTS_MANY : WorkerRuntime.STARTS_ONE;
+            return use.only() == null ? Protocol.STARTS_MANY : Protocol.STARTS_ONE;
         }
-        return use.only() != null && use.only().devices().connects() ? WorkerRuntime.CONNECTS : "all";
+        return use.only() != null && use.only().devices().connects() ? Protocol.CONNECTS : "all";
     }
 
     /**

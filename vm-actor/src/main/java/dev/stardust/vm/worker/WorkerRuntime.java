@@ -1,7 +1,6 @@
 package dev.stardust.vm.worker;
 
 import dev.stardust.chunk.offline.LocalStore;
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.sandbox.Seccomp;
@@ -19,34 +18,11 @@ import org.slf4j.LoggerFactory;
 
 /** The main loop of a worker process: it installs the sandbox and serves the node's requests until shutdown. */
 public final class WorkerRuntime {
-    static final String SOCKET_NAME = "sock";
-
     /** The name of the link in the data directory that points to the shared in-memory disk cache. */
     public static final String SHARED = DataLayout.SHARED_MEMORY;
 
     /** The subdirectory of the data directory that holds the kernels and initrds that VMs share. */
     public static final String BOOT = DataLayout.BOOT_FILES;
-
-    /**
-     * The system property that enables the worker's seccomp filter. The value {@link #CONNECTS} also allows connect(2).
-     */
-    static final String CONFINED = "stardust.confined";
-
-    static final String CONNECTS = "connects";
-
-    /** The values for workers that start QEMU. A worker for one QEMU installs the strict filter once that QEMU runs. */
-    static final String STARTS_MANY = "starts-many";
-
-    static final String STARTS_ONE = "starts-one";
-
-    /** The system property that tells a dedicated worker that its VM's memory is loaded lazily. */
-    static final String ARRIVES = "stardust.arrives";
-
-    /** The system property that makes a worker create a {@link DeadManTimer} before seccomp forbids it. */
-    static final String FENCED = "stardust.fenced";
-
-    /** The system property of a worker that {@linkplain WorkerUse#takesOver takes over} a running VM. */
-    static final String TAKES_OVER = "stardust.takesOver";
 
     /** Delays preparing the next machine, so that it does not compete with a guest that has just started. */
     private static final long READY_DELAY_MS = 50;
@@ -67,13 +43,13 @@ public final class WorkerRuntime {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
         try (DiskOpener disks = new DiskOpener(DataLayout.segments(data), DataLayout.sharedMemory(data));
                 ReadyCores cores = new ReadyCores(READY_DELAY_MS)) {
-            if (Files.isDirectory(SpareDirectory.of(workerDir)) || Boolean.getBoolean(TAKES_OVER)) {
+            if (Files.isDirectory(SpareDirectory.of(workerDir)) || Boolean.getBoolean(Protocol.TAKES_OVER)) {
                 warmUp();
             }
             MachineFactory kvm = new KvmMachineFactory(disks, cores);
             MachineFactory qemu = new QemuMachineFactory(
                     disks,
-                    System.getProperty(CONFINED) != null,
+                    System.getProperty(Protocol.CONFINED) != null,
                     HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> OrphanedQemus.note(workerDir, child));
             Map<Hypervisor, MachineFactory> factories = Map.of(
                     Hypervisor.KVM,
@@ -91,7 +67,7 @@ public final class WorkerRuntime {
     /** Performs initialization that would otherwise delay the first machine. */
     private static void warmUp() throws IOException {
         LocalStore.warmUp();
-        if (STARTS_ONE.equals(System.getProperty(CONFINED))) {
+        if (Protocol.STARTS_ONE.equals(System.getProperty(Protocol.CONFINED))) {
             log.info(
                     "QEMU machine type: {}",
                     QemuSupport.find(Accelerator.TCG, false).machine());
@@ -100,16 +76,16 @@ public final class WorkerRuntime {
 
     /** Tightens the filter of a dedicated worker once its only QEMU is running. */
     private static void confineWith(long child) {
-        if (STARTS_ONE.equals(System.getProperty(CONFINED))) {
+        if (Protocol.STARTS_ONE.equals(System.getProperty(Protocol.CONFINED))) {
             WorkerSyscalls.filterBeside(child).install();
         }
     }
 
     private static Seccomp filter(String confined) {
-        boolean starts = confined.equals(STARTS_ONE) || confined.equals(STARTS_MANY);
+        boolean starts = confined.equals(Protocol.STARTS_ONE) || confined.equals(Protocol.STARTS_MANY);
         return starts
                 ? WorkerSyscalls.filterOfStarter()
-                : WorkerSyscalls.filter(confined.equals(CONNECTS), Boolean.getBoolean(ARRIVES));
+                : WorkerSyscalls.filter(confined.equals(Protocol.CONNECTS), Boolean.getBoolean(Protocol.ARRIVES));
     }
 
     static void run(Path workerDir, Map<String, WorkerOp> extensions, MachineFactory factory)
@@ -121,7 +97,7 @@ public final class WorkerRuntime {
                 process.startTicks(),
                 Protocol.VERSION);
         try (WorkerServer server = new WorkerServer(workerDir, self, factory, extensions)) {
-            String confined = System.getProperty(CONFINED);
+            String confined = System.getProperty(Protocol.CONFINED);
             if (confined != null && HostSystem.IS_LINUX) {
                 // The socket is bound, and no guest has started yet.
                 filter(confined).install();

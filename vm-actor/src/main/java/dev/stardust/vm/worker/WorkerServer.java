@@ -31,7 +31,7 @@ final class WorkerServer implements AutoCloseable {
     private final String build = ProgramFiles.digest(System.getProperty("java.class.path"));
     private final ServerSocketChannel listener;
     private final MachineOps ops;
-    private final DeadManTimer timer = Boolean.getBoolean(WorkerRuntime.FENCED) ? new DeadManTimer() : null;
+    private final DeadManTimer timer = Boolean.getBoolean(Protocol.FENCED) ? new DeadManTimer() : null;
     private final Set<NodeConnection> connections = ConcurrentHashMap.newKeySet();
     private final CountDownLatch stopped = new CountDownLatch(1);
     private volatile Owner owner;
@@ -43,7 +43,7 @@ final class WorkerServer implements AutoCloseable {
         this.self = self;
         data = workerDir.resolve("../..");
         this.ops = new MachineOps(new MachineTable(workerDir), factory, extensions, this::emit);
-        Path socket = workerDir.resolve(WorkerRuntime.SOCKET_NAME);
+        Path socket = workerDir.resolve(Protocol.SOCKET_NAME);
         Files.deleteIfExists(socket);
         listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         listener.bind(UnixDomainSocketAddress.of(socket));

@@ -22,7 +22,7 @@ class AbsentCpusTest {
     @Test
     void absentCpusAreOnlineCapable(@TempDir Path dir) throws Exception {
         // The firmware finds nothing to boot and resets the machine, so QEMU exits.
-        String command = QemuCommand.PROGRAM + " -nodefaults -display none -accel tcg -smp 1,maxcpus=3 -m 16"
+        String command = Programs.QEMU + " -nodefaults -display none -accel tcg -smp 1,maxcpus=3 -m 16"
                 + " -object memory-backend-file,id=ram,size=16M,mem-path=ram,share=on -no-reboot -boot reboot-timeout=0"
                 + " -machine memory-backend=ram,type=" + MachineTypes.here();
         ProcessBuilder builder = new ProcessBuilder(command.split(" ", -1))

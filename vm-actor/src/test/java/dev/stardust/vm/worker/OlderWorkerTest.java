@@ -47,7 +47,7 @@ class OlderWorkerTest {
                         folder.toString())
                 .inheritIO()
                 .start();
-        while (!Files.exists(folder.resolve(WorkerRuntime.SOCKET_NAME))) {
+        while (!Files.exists(folder.resolve(Protocol.SOCKET_NAME))) {
             assertTrue(older.isAlive());
             Thread.sleep(10);
         }

@@ -44,7 +44,7 @@ final class RecordedWorkerMain {
             worker = new RecordedWorkerMain(new String(recording.readAllBytes(), StandardCharsets.UTF_8));
         }
         try (ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-            listener.bind(UnixDomainSocketAddress.of(Path.of(args[0], WorkerRuntime.SOCKET_NAME)));
+            listener.bind(UnixDomainSocketAddress.of(Path.of(args[0], Protocol.SOCKET_NAME)));
             while (true) {
                 new NodeConnection(listener.accept(), worker.new Session()).start("node");
             }
