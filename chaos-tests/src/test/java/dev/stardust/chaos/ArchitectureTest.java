@@ -244,6 +244,7 @@ class ArchitectureTest {
             entry("cluster.registry.LeaseKeeper", "renews the lease even when the process can start no more threads"),
             entry("cluster.registry.RaftRegistry", "sends the lease renewals, so it needs the same isolation"),
             entry("scheduler.host.Fence", "arms and disarms the dead man's timers, so it needs the same isolation"),
+            entry("vm.worker.Workers", "resets the dead man's timers, so it needs the same isolation"),
             entry("chunk.ring.ChunkInbox", "polls Aeron streams, and is woken through its thread"),
             entry("hypervisor.machine.VcpuThread", "a vCPU: KVM runs it on one thread, and signals that thread"),
             entry("hypervisor.virtio.QueueWorker", "serves device queues for the life of the device"),

@@ -4,6 +4,7 @@ import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdCompressCtx;
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
+import java.lang.ref.Cleaner;
 import java.nio.ByteBuffer;
 
 /**
@@ -16,6 +17,7 @@ public final class ChunkCodec {
 
     private static final int MAX_LEVEL = 19;
 
+    private static final Cleaner CLEANER = Cleaner.create();
     private static final ThreadLocal<ChunkCodec> CODEC = ThreadLocal.withInitial(ChunkCodec::new);
 
     private final ZstdCompressCtx compressor =
@@ -26,7 +28,11 @@ public final class ChunkCodec {
     private final NativeBuffer input = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
     private final NativeBuffer output = new NativeBuffer((int) Zstd.compressBound(FastCdc.MAX_CHUNK_BYTES));
 
-    private ChunkCodec() {}
+    /** Pool threads exit when they are idle, and zstd frees a context only when it is closed. */
+    private ChunkCodec() {
+        CLEANER.register(this, compressor::close);
+        CLEANER.register(this, decompressor::close);
+    }
 
     /**
      * Returns the stored form of the remaining bytes of {@code raw} (1..65536). The result points into {@code raw} or

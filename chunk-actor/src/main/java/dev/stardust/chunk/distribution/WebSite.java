@@ -3,6 +3,7 @@ package dev.stardust.chunk.distribution;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.chunk.http.RangeException;
 import dev.stardust.chunk.http.RangeReader;
 import dev.stardust.chunk.http.WebClient;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -81,7 +82,12 @@ public final class WebSite implements Site {
 
     @Override
     public Optional<Part> read(String path, int offset, int length) throws IOException {
-        return get(path, offset, length, Repository.MAX_PACK_BYTES);
+        try {
+            return get(path, offset, length, Repository.MAX_PACK_BYTES);
+        } catch (RangeException e) {
+            // Ranges are optional, so a server that gets them wrong is treated like one without them.
+            return get(path, 0, RangeReader.TO_END, Repository.MAX_PACK_BYTES);
+        }
     }
 
     @Override

@@ -12,8 +12,10 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -73,6 +75,18 @@ class WebSiteTest {
                         "no-cache"),
                 caching);
         assertEquals(Set.of("stardust"), agents);
+    }
+
+    @Test
+    void aServerWithoutValidRangesSuppliesTheWholeFile() throws IOException {
+        byte[] file = {1, 2, 3, 4};
+        server.createContext("/pack", http -> {
+            http.sendResponseHeaders(http.getRequestHeaders().containsKey("Range") ? 206 : 200, file.length);
+            http.getResponseBody().write(file);
+            http.close();
+        });
+        Site site = new WebSite(address.location(), new HttpAccess(Map.of(), null), null);
+        assertEquals(Optional.of(new Site.Part(0, ByteBuffer.wrap(file))), site.read("pack", 2, 1));
     }
 
     @Test

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -43,6 +44,7 @@ final class LeaderClient {
     private final Lane lane;
     private final ClientId clientId = ClientId.randomId();
     private final RaftClientRpc rpc;
+    private final Set<Call> open = ConcurrentHashMap.newKeySet();
     private final Map<RaftPeerId, Long> lastReset = new ConcurrentHashMap<>();
 
     LeaderClient(RaftServerSupervisor host, Lane lane) {
@@ -83,6 +85,11 @@ final class LeaderClient {
         }
         addPeer(leader, null);
         return rpc.sendRequest(request);
+    }
+
+    /** Fails the open calls. Call it after the shutdown of the lane, which drops their delayed steps. */
+    void abandonCalls() {
+        open.forEach(Call::abandon);
     }
 
     void close() throws IOException {
@@ -132,18 +139,23 @@ final class LeaderClient {
         }
 
         private CompletableFuture<byte[]> start() {
+            open.add(this);
+            var unused = answer.whenComplete((result, failure) -> open.remove(this));
             schedule(this::attempt, 0);
             return answer;
         }
 
         /** Schedules a step. All steps of a call run on the same thread. */
         private void schedule(Runnable step, long delayMs) {
-            if (delayMs > 0) {
-                // Not a delayed task of the lane, which would be dropped at the shutdown and leave the call open.
-                Background.shared().after("registry-retry", delayMs, () -> schedule(step, 0));
+            if (delayMs > 0 && !lane.isShutdown()) {
+                lane.after(delayMs, step);
             } else if (!lane.offer(step)) {
-                answer.completeExceptionally(new RegistryException(what + ": this node is stopping"));
+                abandon();
             }
+        }
+
+        private void abandon() {
+            answer.completeExceptionally(new RegistryException(what + ": this node is stopping"));
         }
 
         private void attempt() {

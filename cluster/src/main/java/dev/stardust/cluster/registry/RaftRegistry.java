@@ -298,6 +298,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
             LOG.warn("cannot close the cluster state client", e);
         }
         lane.shutdown();
+        caller.abandonCalls();
         view.close();
     }
 

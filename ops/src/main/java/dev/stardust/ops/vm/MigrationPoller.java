@@ -25,7 +25,7 @@ import java.util.concurrent.CompletionStage;
 /** Polls the progress of one migration until it finishes. */
 record MigrationPoller(Member member, Attempt attempt, String fromName, String toName, Job job) {
     /** For a source host that does not respond or has not yet acted: about 30 s. */
-    static final RetryPolicy PATIENCE = RetryPolicy.POLL.attempts(302);
+    static final RetryPolicy PATIENCE = RetryPolicy.POLL.attempts(300);
     /** The poll interval from the final round on, so that the client learns of the result at once. */
     private static final Duration FINAL_POLL_INTERVAL = Duration.ofMillis(10);
 

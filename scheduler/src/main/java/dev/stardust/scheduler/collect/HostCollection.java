@@ -83,7 +83,7 @@ public final class HostCollection implements AutoCloseable {
     private final Lane lane = Background.shared().lane("collection");
     private final Lane freeing = Background.shared().lane("collection-free");
 
-    /** Written only by {@code thread}. */
+    /** Written only by the tasks of one lane. */
     private volatile Run run;
 
     private final class Run {

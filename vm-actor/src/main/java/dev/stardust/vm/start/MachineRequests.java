@@ -33,7 +33,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 
 /**
- * Has the features of a VM prepared, and builds the request to create its machine. Thread-safe; methods block.
+ * Runs a VM's hooks, and builds the request that creates its machine. Thread-safe; methods block.
  *
  * <p>Internal: not part of the supported API.
  */

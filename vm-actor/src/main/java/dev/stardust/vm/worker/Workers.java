@@ -54,7 +54,7 @@ public final class Workers implements AutoCloseable {
     private final SecureRandom random = new SecureRandom();
     final Map<String, WorkerSlot> slots = new HashMap<>();
     final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
-    private final Lane loop = Background.shared().lane("workers");
+    private final Lane loop = Background.dedicatedLane("workers");
     final WorkerFence fence = new WorkerFence();
     final String build;
     volatile boolean closing;
