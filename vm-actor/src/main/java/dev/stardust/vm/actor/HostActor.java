@@ -1,10 +1,8 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.DeviceFault;
@@ -34,8 +32,6 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** The actor's name on every node. */
     public static final String NAME = "host";
-
-    private static final long BYTES_PER_MIB = 1 << 20;
 
     /** The views of this many VMs always fit in one message. */
     private static final int VMS_PER_PAGE = 100;
@@ -174,8 +170,12 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** A worker has reported that a guest violated a device's protocol. */
     public record DeviceFaulted(DeviceFault fault) implements Command {}
 
-    /** @param suspendsOrResumes whether a pause, a sleep or a wake is running or waiting */
-    record VmChanged(VmView view, VmRecord record, boolean suspendsOrResumes) implements Command {}
+    /**
+     * @param suspendsOrResumes whether a pause, a sleep or a wake is running or waiting
+     * @param onlyOperation whether nothing but the VM's operations has changed
+     */
+    record VmChanged(VmView view, VmRecord record, boolean suspendsOrResumes, boolean onlyOperation)
+            implements Command {}
 
     /** A request of this node's background work for a VM's queue. {@code missing} is called if the host lacks the VM. */
     record Submit(String vm, Consumer<VmReply> missing, Consumer<VmContext> request) implements Command {
@@ -184,9 +184,6 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             missing.accept(VmReply.failed(vm, ErrorCode.REFUSED, "its host is still starting"));
         }
     }
-
-    /** The VM's queue has admitted a request that the host answers. */
-    private record Admitted(Runnable handler) implements Command {}
 
     /** A VM's restart policy requests a start. */
     record AutoRestart(String vm) implements Command {}
@@ -205,14 +202,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final VmContext.Services services;
     private final Function<String, Optional<RemoteMachine>> machines;
     private final NavigableMap<String, HostedVm> vms = new TreeMap<>();
-    private final GuestRequestHandler guestRequests;
     private final VolumeLocks volumes;
     private final GuestTracker guestTracker;
-    private final GcRequestHandler gcRequests;
-    private final MemoryRequestHandler memoryRequests;
     private final Optional<IdleSleep> idle;
     private final ReleaseGate gate;
-    private boolean ready;
+    private final RequestRouter router;
 
     private HostActor(
             ActorContext<Command> context,
@@ -230,14 +224,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.machines = machines;
         volumes = new VolumeLocks(host, bases);
         services = new VmContext.Services(host, guests, bases, volumes);
-        memoryRequests = new MemoryRequestHandler(host, guests.agents());
-        gcRequests = new GcRequestHandler(context, host, guests.agents(), vms, this::running);
-        guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
-        guestTracker =
-                new GuestTracker(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
+        guestTracker = new GuestTracker(guests, host, context.getSelf(), this::tell);
         Optional<LocalVmHost> local = host instanceof LocalVmHost real ? Optional.of(real) : Optional.empty();
         idle = local.map(real -> new IdleSleep(context, real, guests, vms, guestTracker));
         local.ifPresent(real -> real.services().submitTo(context.getSelf()::tell));
+        router = new RequestRouter(context, hostId, services, vms, machines, logs, consoles, guestTracker, idle);
         gate = new ReleaseGate(
                 vms,
                 request -> context.scheduleOnce(ReleaseGate.RECHECK, context.getSelf(), request),
@@ -263,64 +254,26 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     @Override
     public Receive<Command> createReceive() {
-        return newReceiveBuilder()
-                .onMessage(Command.class, gate::intercepts, m -> this)
-                .onMessage(Submit.class, m -> submit(m.vm(), m.missing(), m.request()))
-                .onMessage(Admitted.class, m -> handled(m.handler()))
-                .onMessage(Reconfigure.class, this::onReconfigure)
-                .onMessage(
-                        AttachBalloon.class,
-                        m -> submit(m.vm(), m.reply(), vm -> new ChangeOperations(vm).attachBalloon(m.reply())))
-                .onMessage(
-                        SleepRequest.Pause.class,
-                        m -> submit(m.vm(), m.reply(), vm -> new SleepOperations(vm).pause(m.why(), m.reply())))
-                .onMessage(
-                        SleepRequest.Sleep.class,
-                        m -> submit(m.vm(), m.reply(), vm -> new SleepOperations(vm).sleep(m.why(), false, m.reply())))
+        return router.addTo(newReceiveBuilder().onMessage(Command.class, gate::intercepts, m -> this))
                 .onMessage(
                         SleepRequest.IdleTimes.class,
                         m -> handled(() -> m.idleMs()
                                 .accept(idle.map(sleep -> sleep.watch().all()).orElse(Map.of()))))
                 .onMessage(IdleSleep.Event.class, m -> handled(() -> idle.ifPresent(sleep -> sleep.handle(m))))
-                .onMessage(
-                        MigrationReport.class,
-                        m -> submit(m.vm(), missing -> {}, vm -> new MigrationOperations(vm).report(m)))
                 .onMessage(StartVm.class, m -> onStartVm(m, false))
                 .onMessage(NamesakeCleared.class, this::onNamesakeCleared)
-                .onMessage(RunAs.class, this::onRunAs)
-                .onMessage(Act.class, this::onAct)
                 .onMessage(DeleteVolume.class, this::onDeleteVolume)
                 .onMessage(VolumeOrder.class, this::onVolumeOrder)
                 .onMessage(Describe.class, this::onDescribe)
-                .onMessage(GuestRequest.class, this::onGuestRequest)
                 .onMessage(GuestTracker.Event.class, m -> handled(() -> guestTracker.handle(m)))
-                .onMessage(SaveBase.class, this::onSaveBase)
-                .onMessage(MemoryRequest.class, this::onMemoryRequest)
-                .onMessage(
-                        PressureRequest.Balloon.class,
-                        m -> admit(
-                                m.vm(),
-                                OperationKind.BALLOON,
-                                Need.NOTHING,
-                                m.reply(),
-                                () -> memoryRequests.handle(m, vms, this::running)))
-                .onMessage(PressureRequest.class, m -> handled(() -> memoryRequests.handle(m, vms, this::running)))
                 .onMessage(SecretCheck.class, m -> handled(() -> m.respond(guests)))
-                .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
-                .onMessage(GcRequest.class, this::onGcRequest)
-                .onMessage(GcRequestHandler.CheckIdle.class, m -> handled(gcRequests::checkIdle))
                 .onMessage(TakeUp.class, this::onTakeUp)
-                .onMessage(
-                        Step.class,
-                        m -> forward(
-                                m.vm(), new VmCommand.Submit(vm -> new MigrationOperations(vm).step(m)), m.reply()))
                 .onMessage(TakeIn.class, this::onTakeIn)
                 .onMessage(Lookup.class, this::onLookup)
                 .onMessage(MachineTold.class, this::onMachineTold)
                 .onMessage(VmChanged.class, this::onVmChanged)
                 .onMessage(VmEnded.class, this::onVmEnded)
-                .onMessage(AutoRestart.class, this::onAutoRestart)
                 .onMessage(Ready.class, this::onReady)
                 .build();
     }
@@ -328,99 +281,6 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> handled(Runnable work) {
         work.run();
         return this;
-    }
-
-    /** Passes a request to a VM's queue. The actor of a VM that is gone may stop before it reads the request. */
-    private Behavior<Command> submit(String vm, Consumer<VmReply> missing, Consumer<VmContext> request) {
-        return isGone(vm)
-                ? handled(() -> missing.accept(missing(vm)))
-                : forward(vm, new VmCommand.Submit(request), missing);
-    }
-
-    private boolean isGone(String vm) {
-        return !vms.containsKey(vm) || vms.get(vm).view().in(VmState.GONE);
-    }
-
-    /** Runs a handler of this actor when the VM's queue allows it. The handler reports a missing VM itself. */
-    private Behavior<Command> admit(
-            String vm, OperationKind kind, Need need, Consumer<VmReply> refusal, Runnable handler) {
-        if (need != Need.NOTHING) {
-            used(vm);
-        }
-        return submit(
-                vm,
-                missing -> handler.run(),
-                context -> context.queue.submit(new SleepOperations(context)
-                        .withGuest(
-                                Operation.instant(kind, refusal, () -> context.parent.tell(new Admitted(handler))),
-                                () -> need)));
-    }
-
-    private void used(String vm) {
-        idle.ifPresent(sleep -> sleep.watch().used(vm));
-    }
-
-    private Behavior<Command> onGuestRequest(GuestRequest request) {
-        guestTracker.noteSignal(request);
-        if (request instanceof GuestRequest.AtConsole m) {
-            return admit(
-                    m.vm(),
-                    OperationKind.ACCESS,
-                    Need.RUNNING,
-                    refusal -> m.replyTo().tell(ConsolePart.failed(refusal.message())),
-                    () -> guestRequests.handle(m));
-        }
-        // These proceed at once, and wait for the guest agent while a sleeping VM wakes.
-        if (request instanceof GuestRequest.BeginInGuest m) {
-            admit(m.vm(), OperationKind.ACCESS, Need.RUNNING, refusal -> {}, () -> {});
-        } else if (request instanceof GuestRequest.BeginCopy m) {
-            admit(m.vm(), OperationKind.ACCESS, Need.RUNNING, refusal -> {}, () -> {});
-        }
-        return handled(() -> guestRequests.handle(request));
-    }
-
-    private Behavior<Command> onGcRequest(GcRequest m) {
-        boolean automatic = GcRequestHandler.IDLE.equals(m.trigger()) || PressureRequest.GC_TRIGGER.equals(m.trigger());
-        return admit(
-                m.vm(),
-                OperationKind.ACCESS,
-                automatic ? Need.NOTHING : Need.RUNNING,
-                refusal -> m.replyTo()
-                        .tell(GcSequence.failed(m.vm(), new ClusterException(refusal.code(), refusal.message()), null)),
-                () -> gcRequests.handle(m));
-    }
-
-    private Behavior<Command> onMemoryRequest(MemoryRequest m) {
-        boolean shows = m.verb() == MemoryRequest.Verb.SHOW;
-        return admit(
-                m.vm(),
-                shows ? OperationKind.ACCESS : OperationKind.QUERY,
-                shows ? Need.NOTHING : Need.RUNNING,
-                refusal -> m.replyTo().tell(new MemoryRequest.Response(refusal, null, null)),
-                () -> memoryRequests.handle(m, vms.get(m.vm())));
-    }
-
-    /** A snapshot does not count as use, because scheduled ones must not keep a VM awake. */
-    private Behavior<Command> onSaveBase(SaveBase m) {
-        return submit(
-                m.vm(),
-                missing -> m.replyTo()
-                        .tell(BaseSaver.Saved.failed(OperationKind.SNAPSHOT.cannot(m.vm()) + "it is not on this host")),
-                vm -> new SnapshotOperations(vm).take(m));
-    }
-
-    private Behavior<Command> onReconfigure(Reconfigure m) {
-        if (!m.dryRun()) {
-            used(m.vm());
-        }
-        return submit(
-                m.vm(),
-                missing -> ChangeOperations.untried(m)
-                        .accept(VmReply.failed(
-                                m.vm(),
-                                ErrorCode.CONFLICT,
-                                "VM " + m.vm() + " has not started on its host yet. Try again shortly")),
-                vm -> new ChangeOperations(vm).reconfigure(m));
     }
 
     private Behavior<Command> onNamesakeCleared(NamesakeCleared m) {
@@ -435,14 +295,14 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         if (vms.containsKey(m.vm())) {
             m.replyTo()
                     .tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, "VM " + m.vm() + " already exists on this host"));
-        } else if (m.stopped() != null && ready && !namesakeCleared) {
+        } else if (m.stopped() != null && router.isReady() && !namesakeCleared) {
             getContext().pipeToSelf(host.clearNamesake(m.vm()), (done, failure) -> new NamesakeCleared(m, failure));
-        } else if (m.stopped() != null && ready) {
+        } else if (m.stopped() != null && router.isReady()) {
             VmRecord record = VmRecord.stopped(m.spec(), m.epoch(), m.stopped());
             spawn(record, VmActor.resume(services, getContext().getSelf(), record, VmState.STOPPED, null));
-            return onAct(new Act(m.vm(), Verb.STOP, null, m.stopped(), m.replyTo())); // Saves the record.
-        } else if (!ready) {
-            m.replyTo().tell(stillStarting(m.vm()));
+            router.onAct(new Act(m.vm(), Verb.STOP, null, m.stopped(), m.replyTo())); // Saves the record.
+        } else if (!router.isReady()) {
+            m.replyTo().tell(router.stillStarting(m.vm()));
         } else {
             String used = volumes.reserve(m.vm(), m.spec().extras().volumes());
             if (!used.isEmpty()) {
@@ -455,104 +315,28 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
-    private Behavior<Command> onRunAs(RunAs m) {
-        SpecRequest request = new SpecRequest(m.spec(), m.freshDisks(), m.anew());
-        return submitStart(m.vm(), m.replyTo()::tell, vm -> vm.runAs(request, m.replyTo()::tell));
-    }
-
-    private Behavior<Command> onAutoRestart(AutoRestart m) {
-        return submitStart(m.vm(), refusal -> {}, LifecycleOperations::restartByPolicy);
-    }
-
-    private Behavior<Command> submitStart(String vm, Consumer<VmReply> refusal, Consumer<LifecycleOperations> start) {
-        return ready
-                ? submit(vm, refusal, context -> start.accept(new LifecycleOperations(context)))
-                : handled(() -> refusal.accept(stillStarting(vm)));
-    }
-
-    private VmReply missing(String vm) {
-        return ready
-                ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId)
-                : stillStarting(vm);
-    }
-
-    private VmReply stillStarting(String vm) {
-        return VmReply.failed(vm, ErrorCode.REFUSED, "host " + hostId + " is still starting. Try again shortly");
-    }
-
     private Behavior<Command> onDeleteVolume(DeleteVolume m) {
-        if (ready) {
+        if (router.isReady()) {
             volumes.delete(m.volume(), m.replyTo()::tell);
         } else {
-            m.replyTo().tell(stillStarting(""));
+            m.replyTo().tell(router.stillStarting(""));
         }
         return this;
     }
 
     private Behavior<Command> onVolumeOrder(VolumeOrder m) {
-        if (ready) {
+        if (router.isReady()) {
             volumes.perform(m);
         } else {
-            m.replyTo().tell(new VolumeOrder.Done(stillStarting(""), null, null));
+            m.replyTo().tell(new VolumeOrder.Done(router.stillStarting(""), null, null));
         }
         return this;
-    }
-
-    private Behavior<Command> onAct(Act m) {
-        Consumer<VmReply> reply = m.replyTo()::tell;
-        if (m.verb() == Verb.WAKE) {
-            used(m.vm());
-        }
-        return switch (m.verb()) {
-            case START -> submitStart(m.vm(), reply, vm -> vm.start(reply));
-            case STOP, END ->
-                submit(m.vm(), reply, vm -> new LifecycleOperations(vm).stop(m.verb() == Verb.END, m.cause(), reply));
-            // A second removal must not report a VM as absent while its files are still being deleted.
-            case REMOVE ->
-                forward(
-                        m.vm(),
-                        new VmCommand.Submit(vm -> new LifecycleOperations(vm).remove(m.cause(), reply)),
-                        reply);
-            case POWER_BUTTON, SHUT_DOWN -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).shutDown(m));
-            case PAUSE ->
-                submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .pause(new SleepRequest.Reason(m.cause().text()), reply));
-            case SLEEP ->
-                submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .sleep(new SleepRequest.Reason(m.cause().text()), true, reply));
-            case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
-            case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
-        };
-    }
-
-    private Behavior<Command> onSetBalloon(SetBalloon m) {
-        return admit(m.vm(), OperationKind.BALLOON, Need.RUNNING, m.replyTo()::tell, () -> running(m.vm())
-                .ifPresentOrElse(
-                        machine -> memoryRequests
-                                .setBalloon(vms.get(m.vm()), machine, m.targetMib() * BYTES_PER_MIB)
-                                .whenComplete((done, failure) -> m.replyTo()
-                                        .tell(
-                                                failure == null
-                                                        ? VmReply.done(m.vm())
-                                                        : VmReply.failed(
-                                                                m.vm(), ErrorCode.REFUSED, Causes.text(failure)))),
-                        () -> m.replyTo()
-                                .tell(VmReply.failed(
-                                        m.vm(),
-                                        ErrorCode.CONFLICT,
-                                        OperationKind.BALLOON.cannot(m.vm()) + "it is not running"))));
     }
 
     private Behavior<Command> onDeviceFaulted(DeviceFaulted m) {
         DeviceFault fault = m.fault();
         getContext().getLog().warn("VM {}: {}: {}", fault.vm(), fault.device(), fault.message());
         return this;
-    }
-
-    /** Returns the VM's machine if the VM is running on this host. */
-    private Optional<RemoteMachine> running(String vm) {
-        HostedVm kept = vms.get(vm);
-        return kept == null || !kept.view().in(VmState.RUNNING) ? Optional.empty() : machines.apply(vm);
     }
 
     private Behavior<Command> onDescribe(Describe m) {
@@ -588,7 +372,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 discarded.add(discard(discard.vm()).toCompletableFuture());
             }
         }
-        ready = discarded.isEmpty(); // On a host that has just joined, the very next message may be a start.
+        router.setReady(discarded.isEmpty()); // On a host that has just joined, the very next message may be a start.
         getContext()
                 .pipeToSelf(
                         CompletableFuture.allOf(discarded.toArray(CompletableFuture[]::new)),
@@ -602,7 +386,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                     .getLog()
                     .warn("cannot discard all local copies of VMs that are not assigned to this host", m.failure());
         }
-        ready = true;
+        router.setReady(true);
         return this;
     }
 
@@ -649,7 +433,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         if (before != null && before.suspendsOrResumes() && !m.suspendsOrResumes()) {
             idle.ifPresent(sleep -> sleep.settled(m.view().name()));
         }
-        guestTracker.onStateChange(m.view(), m.record());
+        if (!m.onlyOperation()) {
+            guestTracker.onStateChange(m.view(), m.record());
+        }
         return this;
     }
 
@@ -660,14 +446,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
-    private Behavior<Command> forward(String vm, VmCommand command, Consumer<VmReply> reply) {
-        HostedVm kept = vms.get(vm);
-        if (kept == null) {
-            reply.accept(missing(vm));
-        } else {
-            kept.actor().tell(command);
-        }
-        return this;
+    private void tell(String vm, VmCommand command) {
+        router.forward(vm, command, missing -> {});
     }
 
     private void spawn(VmRecord record, Behavior<VmCommand> behavior) {

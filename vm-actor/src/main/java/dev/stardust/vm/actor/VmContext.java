@@ -130,7 +130,7 @@ final class VmContext implements VmTransitions.Owner {
         if (!stopped
                 && (!Objects.equals(activity(), publishedActivity)
                         || publishedSuspension != queue.has(OperationKind::suspendsOrResumes))) {
-            changed();
+            publish(true);
         }
     }
 
@@ -143,10 +143,14 @@ final class VmContext implements VmTransitions.Owner {
     public void changed() {
         queue.follow(state());
         services.volumes().update(name, state(), spec().extras().volumes());
+        publish(false);
+    }
+
+    private void publish(boolean onlyOperation) {
         publishedActivity = activity();
         publishedSuspension = queue.has(OperationKind::suspendsOrResumes);
         parent.tell(new HostActor.VmChanged(
-                transitions.view(publishedActivity), transitions.record(), publishedSuspension));
+                transitions.view(publishedActivity), transitions.record(), publishedSuspension, onlyOperation));
     }
 
     @Override
