@@ -123,6 +123,9 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
 
     private CompletionStage<Void> deleteEntries(Catalog catalog, Placement place, VmEntry entry) {
         return catalog.change("removing VM " + vm, picture -> {
+            if (!picture.placements().containsKey(vm)) {
+                return new Change<>(List.of(), List.of(), null); // A concurrent removal has finished first.
+            }
             if (!place.equals(picture.placements().get(vm))) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "VM " + vm + " moved to another host during the removal: try again");

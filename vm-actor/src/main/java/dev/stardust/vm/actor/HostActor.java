@@ -442,6 +442,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> onVmEnded(VmEnded m) {
         vms.remove(m.vm());
         volumes.forget(m.vm());
+        router.removed(m.vm());
         guestTracker.forget(m.vm());
         return this;
     }

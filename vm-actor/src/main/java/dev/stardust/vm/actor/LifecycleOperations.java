@@ -99,7 +99,13 @@ record LifecycleOperations(VmContext vm) {
     /** Only a removal that the cluster insists on cancels a migration: {@code rm} without --force must fail. */
     void remove(StopCause cause, Consumer<VmReply> reply) {
         Consumer<VmReply> once = once(reply);
-        Runnable removal = () -> transitions().apply(new VmEvent.RemoveRequested(), once);
+        Runnable removal = () -> {
+            if (vm.state() == VmState.GONE) {
+                transitions().join(once);
+            } else {
+                transitions().apply(new VmEvent.RemoveRequested(), once);
+            }
+        };
         if (vm.state() == VmState.OUTGOING && cause.kind() != StopCause.Kind.UNWANTED) {
             removal.run();
             return;
@@ -172,7 +178,7 @@ record LifecycleOperations(VmContext vm) {
                 || kind == OperationKind.RESTART
                 || kind == OperationKind.RESTORE);
         if (settled && request.isMet(vm.spec()) && vm.state() == VmState.STARTING) {
-            transitions().joinStart(reply);
+            transitions().join(reply);
         } else if (settled && isMet(request)) {
             reply.accept(VmReply.done(vm.name));
         } else {

@@ -16,6 +16,7 @@ import dev.stardust.vm.actor.HostActor.Submit;
 import dev.stardust.vm.actor.HostActor.Verb;
 import dev.stardust.vm.actor.SleepOperations.Need;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -40,6 +41,7 @@ final class RequestRouter {
     private final GuestRequestHandler guestRequests;
     private final GcRequestHandler gcRequests;
     private final MemoryRequestHandler memoryRequests;
+    private final Map<String, Consumer<VmReply>> removals = new HashMap<>();
     private boolean ready;
 
     RequestRouter(
@@ -249,12 +251,7 @@ final class RequestRouter {
             case START -> submitStart(m.vm(), reply, vm -> vm.start(reply));
             case STOP, END ->
                 submit(m.vm(), reply, vm -> new LifecycleOperations(vm).stop(m.verb() == Verb.END, m.cause(), reply));
-            // A second removal must not report a VM as absent while its files are still being deleted.
-            case REMOVE ->
-                forward(
-                        m.vm(),
-                        new VmCommand.Submit(vm -> new LifecycleOperations(vm).remove(m.cause(), reply)),
-                        reply);
+            case REMOVE -> onRemove(m, reply);
             case POWER_BUTTON, SHUT_DOWN -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).shutDown(m));
             case PAUSE ->
                 submit(m.vm(), reply, vm -> new SleepOperations(vm)
@@ -265,6 +262,20 @@ final class RequestRouter {
             case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
             case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
         }
+    }
+
+    /** A second removal shares the result of the first, so that it never returns while the files still exist. */
+    private void onRemove(Act m, Consumer<VmReply> reply) {
+        if (vms.containsKey(m.vm()) && vms.get(m.vm()).view().in(VmState.GONE)) {
+            removals.merge(m.vm(), reply, Consumer::andThen);
+        } else {
+            submit(m.vm(), reply, vm -> new LifecycleOperations(vm).remove(m.cause(), reply));
+        }
+    }
+
+    /** Notes that a VM's files are deleted and its actor has stopped. */
+    void removed(String vm) {
+        Optional.ofNullable(removals.remove(vm)).ifPresent(reply -> reply.accept(VmReply.done(vm)));
     }
 
     private void onSetBalloon(SetBalloon m) {

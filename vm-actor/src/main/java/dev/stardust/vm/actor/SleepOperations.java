@@ -61,12 +61,12 @@ record SleepOperations(VmContext vm) {
         }));
     }
 
-    /** If there is nothing to resume, the steps only check the state, which need not wait for other operations. */
+    /** If there is nothing to resume, the steps only check the state, which depends only on starts and stops. */
     private void resume(String action, Steps steps, Consumer<VmReply> reply) {
         vm.queue.submit(
                 vm.state().isSuspended() || vm.queue.has(OperationKind::suspendsOrResumes)
                         ? operation(OperationKind.WAKE, action, steps, reply)
-                        : operation(OperationKind.ACCESS, action, steps, reply).hide());
+                        : operation(OperationKind.QUERY, action, steps, reply).hide());
     }
 
     void continueAsWake(Operation operation, Consumer<VmReply> reply) {

@@ -223,8 +223,8 @@ final class VmTransitions {
         return state == VmState.FAILED && record.reasonCode() == ReasonCode.SAVE_FAILED;
     }
 
-    /** Adds a caller that waits for the start in progress. */
-    void joinStart(Consumer<VmReply> reply) {
+    /** Adds a caller that waits for the start or the removal in progress. */
+    void join(Consumer<VmReply> reply) {
         waiting = waiting.andThen(reply);
     }
 

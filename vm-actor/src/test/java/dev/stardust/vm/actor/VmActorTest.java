@@ -152,8 +152,11 @@ class VmActorTest {
         VmReply first = take(started);
         assertFalse(first.ok());
         assertEquals("no memory", first.message());
+        vm.tell(lifecycle(it -> it.remove(StopCause.UNNAMED, removed::add)));
+        assertNothing(removed);
         deletion.complete(null);
         assertEquals(VmReply.done("vm"), take(removed));
+        assertEquals(VmReply.done("vm"), take(removed), "a second removal shares the result");
     }
 
     @Test
