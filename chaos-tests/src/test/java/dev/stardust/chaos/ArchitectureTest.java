@@ -256,7 +256,7 @@ class ArchitectureTest {
                     "hypervisor.machine.MachineLife",
                     "orders a machine's state changes; its module cannot use the runtime"),
             entry("hypervisor.machine.ReadyCores", "prepares KVM VMs ahead of time; its module cannot use the runtime"),
-            entry("hypervisor.sandbox.Confinement", "restricts a thread with Landlock for good"),
+            entry("hypervisor.sandbox.Confinement", "restricts a thread with Landlock permanently"),
             entry(
                     "vm.qemu.QemuProcess",
                     "QEMU's parent thread is restricted with Landlock, and QEMU is killed when it exits"),
@@ -284,7 +284,7 @@ class ArchitectureTest {
             entry("ops.cli.GuestProgram", "blocks on a session's output, and inherits the command's CliContext"),
             entry("ops.cli.LocalTar", "blocks on tar's error output, and inherits the command's CliContext"),
             entry("ops.copy.LocalAgent", "blocks on a child's error output until the child exits"),
-            entry("chaos.net.NamespaceThread", "moves a thread into a network namespace for good"),
+            entry("chaos.net.NamespaceThread", "moves a thread into a network namespace permanently"),
             entry("chaos.lab.CaseRunner", "reports the stack of a case that hangs"),
             entry("chaos.lab.ConsoleProcess", "blocks on the lab's console until the lab exits"),
             entry("chaos.lab.LabMain", "reports that the lab is alive, whatever a case does to the runtime"),

@@ -36,7 +36,7 @@ public final class DiskMender implements AutoCloseable {
     private final BooleanSupplier hasRemote;
     private final Lane lane = Background.shared().lane("disk-mender");
 
-    // Accessed only by the repair thread.
+    // Accessed only on the repair lane.
     private final Set<ChunkId> underWay = new HashSet<>();
     /** The last manifest is cached: damage often affects several chunks of a disk, and manifests are large. */
     private Manifest last;

@@ -51,7 +51,7 @@ public final class ImageImporter {
      */
     public ImportResult importImage(DiskData data, boolean digest, Progress progress) throws IOException {
         try (DataChunker chunker = new DataChunker(sink, FastCdc.DISK, threads);
-                StreamDigest sha256 = digest ? new Sha256Thread(WINDOW_BYTES) : StreamDigest.none(WINDOW_BYTES)) {
+                StreamDigest sha256 = digest ? new BackgroundSha256(WINDOW_BYTES) : StreamDigest.none(WINDOW_BYTES)) {
             long[] boundaries = data.boundaries();
             long position = 0;
             while (true) {

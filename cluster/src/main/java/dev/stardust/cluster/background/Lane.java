@@ -199,7 +199,7 @@ public final class Lane extends AbstractExecutorService {
         try {
             threads.execute(this::drain);
         } catch (OutOfMemoryError e) {
-            // The JVM reports a limit on threads this way. Giving up would end a periodic task for good.
+            // The JVM reports a limit on threads this way. Giving up would end a periodic task permanently.
             log().warn("cannot start a thread for {}, will retry: {}", name, e.getMessage());
             var unused = clock.after(THREAD_RETRY_NS, this::borrowThread);
         }

@@ -324,7 +324,7 @@ final class ClusterRecovery implements AutoCloseable {
         // In parallel: without a quorum, each node waits 13 s in vain while it shuts down.
         List<CompletableFuture<?>> aside = living.stream()
                 .<CompletableFuture<?>>map(peer ->
-                        Peers.inOwnThread(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
+                        Peers.inBackground(() -> keys.client(peer.address()).ask(Clusters.REJOIN, here)))
                 .toList();
         session.createCluster(next, entries, () -> aside.forEach(CompletableFuture::join));
     }

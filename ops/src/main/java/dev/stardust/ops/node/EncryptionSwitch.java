@@ -233,7 +233,7 @@ final class EncryptionSwitch {
 
     private ClusterProgress askAll(Operation<Void, HostProgress> operation, Supplier<HostProgress> here) {
         List<CompletableFuture<HostProgress>> asked = session.member().catalog().now().hosts().keySet().stream()
-                .map(host -> Peers.inOwnThread(() -> ask(host, operation, here)))
+                .map(host -> Peers.inBackground(() -> ask(host, operation, here)))
                 .toList();
         List<HostProgress> hosts = asked.stream()
                 .map(CompletableFuture::join)

@@ -42,7 +42,7 @@ record Peers(ClusterSession seat, NodeKeys keys) {
     List<Peer> responding(Map<String, String> hosts, Function<String, ApiClient> clients) {
         Identity self = seat.identity();
         List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
-                .map(host -> inOwnThread(() -> new Peer(
+                .map(host -> inBackground(() -> new Peer(
                                 host.getKey(),
                                 host.getValue(),
                                 clients.apply(host.getValue())
@@ -59,7 +59,7 @@ record Peers(ClusterSession seat, NodeKeys keys) {
     }
 
     /** Runs a request on its own thread, so that a slow host does not delay the others. */
-    static <T> CompletableFuture<T> inOwnThread(Supplier<T> question) {
+    static <T> CompletableFuture<T> inBackground(Supplier<T> question) {
         return CompletableFuture.supplyAsync(question, Background.shared().executor("peer"));
     }
 }

@@ -83,11 +83,13 @@ record LifecycleOperations(VmContext vm) {
         Consumer<VmReply> once = once(reply);
         if (vm.state() == VmState.STARTING) {
             transitions().stopAfterStart(cause);
-            vm.after(CANCELLED_START_WAIT, () -> {
-                if (!graceful && vm.state() == VmState.STARTING) {
-                    once.accept(VmReply.done(vm.name));
-                }
-            });
+            if (!graceful) {
+                vm.after(CANCELLED_START_WAIT, () -> {
+                    if (vm.state() == VmState.STARTING) {
+                        once.accept(VmReply.done(vm.name));
+                    }
+                });
+            }
         }
         VmEvent event = graceful ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
         submit(

@@ -4,7 +4,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
 
 /** The spec that a VM is to run with; see {@link HostActor.RunAs}. */
-record SpecRequest(ResolvedSpec spec, boolean freshDisks, boolean anew) {
+record SpecRequest(ResolvedSpec spec, boolean freshDisks, boolean forceRestart) {
     /** A guest whose writes will all be discarded needs no graceful shutdown. */
     boolean stopsGracefully(ResolvedSpec now) {
         return !freshDisks || now.extras().mounts() || (now.extras().persistentMemory() != null && !replacesRegions());
@@ -12,7 +12,7 @@ record SpecRequest(ResolvedSpec spec, boolean freshDisks, boolean anew) {
 
     /** Returns whether a VM that runs with the spec {@code now} needs no change. */
     boolean isMet(ResolvedSpec now) {
-        return !freshDisks && !anew && SpecChange.isMade(now, spec);
+        return !freshDisks && !forceRestart && SpecChange.isMade(now, spec);
     }
 
     /** Returns whether this is a restore or a reset of a VM with persistent memory. */

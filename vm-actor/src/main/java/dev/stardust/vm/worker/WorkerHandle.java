@@ -14,13 +14,13 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Keeps the node connected to one worker process, reconnecting as needed, and detects when the worker dies. All methods
- * except {@link #request} run on the {@link Workers} thread.
+ * except {@link #request} run on the {@link Workers} lane.
  */
 @RunsIn(NODE)
 final class WorkerHandle {
     private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(20).growing(1.25, Duration.ofSeconds(1));
 
-    /** Callbacks to the handle's owner, on the {@link Workers} thread. */
+    /** Callbacks to the handle's owner, on the {@link Workers} lane. */
     interface Observer {
         /** The worker has answered the handshake with its current machines. Also called after a reconnection. */
         void connected(WorkerHandle worker, Protocol.HelloReply hello);

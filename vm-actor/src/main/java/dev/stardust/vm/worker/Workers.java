@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Manages a node's worker processes, which run its VMs. Workers outlive the node process, and {@link #open} reconnects
- * to them and their machines. Thread-safe: one internal thread owns the state.
+ * to them and their machines. Thread-safe: one lane owns the state.
  */
 @RunsIn(NODE)
 public final class Workers implements AutoCloseable {
@@ -289,7 +289,7 @@ public final class Workers implements AutoCloseable {
         });
     }
 
-    /** Runs a step on the workers thread. An exception fails the stage. */
+    /** Runs a step on the lane. An exception fails the stage. */
     <T> CompletableFuture<T> call(Supplier<CompletionStage<T>> step) {
         return CompletableFuture.supplyAsync(step, loop).thenCompose(stage -> stage);
     }

@@ -10,7 +10,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /** Computes a SHA-256 on a background thread, so that hashing overlaps with the reading thread's other work. */
-final class Sha256Thread implements StreamDigest {
+final class BackgroundSha256 implements StreamDigest {
     private static final int BUFFERS = 4;
     private static final byte[] ZEROS = new byte[64 << 10];
 
@@ -22,7 +22,7 @@ final class Sha256Thread implements StreamDigest {
     /** {@code length} bytes of a buffer, or zeros if the buffer is null. A length of 0 marks the end. */
     private record Portion(NativeBuffer buffer, long length) {}
 
-    Sha256Thread(int bufferBytes) {
+    BackgroundSha256(int bufferBytes) {
         for (int i = 0; i < BUFFERS; i++) {
             free.add(new NativeBuffer(bufferBytes));
         }
