@@ -10,10 +10,12 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Upkeep.Setting;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkClaims;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +34,15 @@ public record ClusterSettings(Supplier<Member> node) {
 
     public CompletionStage<Setting> set(ClusterSetting setting, String value) {
         Op write = setting.set(value);
+        if (setting == ClusterSetting.NETWORK_SUBNET) {
+            ClusterSubnet subnet = ClusterSubnet.parse(value);
+            return node.get()
+                    .catalog()
+                    .change(
+                            "setting " + setting.label(),
+                            picture -> NetworkClaims.setSubnet(
+                                    picture, subnet, new Setting(setting.label(), subnet.toString())));
+        }
         if ((setting == ClusterSetting.OVERCOMMIT || setting == ClusterSetting.KSM) && value.equals("on")) {
             node.get().catalog().now().requireLevel(HostEntry.DENSITY_LEVEL);
         }

@@ -213,7 +213,8 @@ public final class Member implements AutoCloseable {
                 tlsStage().label(),
                 HostSystem.IS_LINUX ? null : HostSystem.HERE.name().toLowerCase(Locale.ROOT),
                 ContainerSupport.problem().orElse(null),
-                ContainerSupport.warning().orElse(null));
+                ContainerSupport.warning().orElse(null),
+                null);
     }
 
     private void releaseLease() throws InterruptedException {

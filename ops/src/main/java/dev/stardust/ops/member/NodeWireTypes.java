@@ -23,6 +23,7 @@ import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.actor.MemoryRequest;
+import dev.stardust.vm.actor.NetworkRequest;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
@@ -57,6 +58,8 @@ final class NodeWireTypes {
                 .register("host.at-copy", 1, GuestRequest.AtCopy.class)
                 .register("host.copy-part", 1, CopyPart.class)
                 .register("host.look-at-devices", 1, GuestRequest.LookAtDevices.class)
+                .register("host.network-request", 1, NetworkRequest.class)
+                .register("host.network-response", 1, NetworkRequest.Response.class)
                 .register("host.check-secrets", 1, SecretCheck.class)
                 .register("host.devices", 1, DeviceReports.class)
                 .register("host.set-balloon", 1, HostActor.SetBalloon.class)

@@ -96,6 +96,10 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.REPLICAS,
                 Kind.MEMORIES,
                 Kind.IMAGE_LOADS,
+                Kind.NETWORKS,
+                Kind.ADDRESSES,
+                Kind.ROUTERS,
+                Kind.SERVING,
                 Kind.MIGRATIONS);
         return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
                 .with(newer, living)

@@ -17,6 +17,7 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.network.PublishedPort;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -161,9 +162,13 @@ public record Balance(HostDesk hosts) {
                 throw stays("it started on its host only recently");
             }
             List<ResolvedSpec.Nic> nat = vm.spec().networks().stream()
-                    .filter(nic -> nic.bridge() == null && !choice.breaks())
+                    .filter(nic -> nic.usesNat() && !choice.breaks())
                     .toList();
-            if (nat.stream().anyMatch(nic -> !nic.ports().isEmpty())) {
+            boolean hostMode = !choice.breaks()
+                    && vm.spec().clusterInterface().stream()
+                            .flatMap(cluster -> cluster.ports().stream())
+                            .anyMatch(PublishedPort::hostMode);
+            if (hostMode || nat.stream().anyMatch(nic -> !nic.ports().isEmpty())) {
                 throw stays("it publishes ports on its host");
             }
             return hosts.<DeviceReports>ask(

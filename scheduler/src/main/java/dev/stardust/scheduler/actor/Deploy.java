@@ -94,9 +94,7 @@ public record Deploy(
                         "adding VM " + vm,
                         picture -> new Change<>(
                                 List.of(picture.unchanged(Kind.VMS, vm)),
-                                reply.ok() || step.in(picture).isEmpty()
-                                        ? List.of()
-                                        : List.of(Kind.VMS.delete(vm), Kind.PLACEMENTS.delete(vm)),
+                                reply.ok() || step.in(picture).isEmpty() ? List.of() : Remove.deleteOps(vm),
                                 reply)))
                 .thenAccept(VmReply::orThrow);
     }

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkClaims;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.Quota;
@@ -109,6 +110,8 @@ public final class DeploymentPlan {
     /** The revision that this plan deploys. */
     private int revision;
 
+    private Change<Void> networkClaims;
+
     private DeploymentPlan(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
         this.picture = picture;
         this.deployment = deployment;
@@ -140,6 +143,8 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
+        plan.networkClaims =
+                NetworkClaims.of(picture, unplaced.stream().map(Step::entry).toList());
         if (wanted.stream().map(vm -> vm.spec().linux()).anyMatch(linux -> linux != null && linux.layered())) {
             picture.requireLevel(HostEntry.DENSITY_LEVEL);
         }
@@ -374,8 +379,9 @@ public final class DeploymentPlan {
      * meantime.
      */
     Change<DeploymentPlan> change(Rollout rollout) {
-        List<Compare> when = new ArrayList<>();
+        List<Compare> when = new ArrayList<>(networkClaims.when());
         List<Op> then = new ArrayList<>(rollout.begin(picture));
+        then.addAll(networkClaims.then());
         for (Step step : steps) {
             if (step.before() == null) {
                 when.add(new Compare.Absent(Kind.VMS.key(step.vm())));

@@ -148,6 +148,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         Kind.GUARDS,
                         Kind.ARRIVALS,
                         Kind.GC_STATS,
+                        Kind.ADDRESSES,
+                        Kind.SERVING,
                         Kind.MEMORIES)
                 .map(kind -> kind.delete(vm))
                 .toList();

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Builds the cluster state transactions of a deploy after it was planned. A stored rollout records each step before a
@@ -363,6 +364,9 @@ final class Rollout {
                 ops.add(Kind.MEMORIES.delete(step.vm()));
                 ops.add(Kind.PLACEMENTS.delete(step.vm()));
                 ops.add(Kind.GUARDS.delete(step.vm()));
+                Stream.of(Kind.ADDRESSES, Kind.SERVING)
+                        .filter(kind -> now.find(kind, step.vm()).isPresent())
+                        .forEach(kind -> ops.add(kind.delete(step.vm())));
             }
         }
         if (!deployment.isEmpty()) {

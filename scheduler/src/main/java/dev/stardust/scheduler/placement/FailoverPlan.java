@@ -290,6 +290,7 @@ public final class FailoverPlan {
                 Kind.PLACEMENTS.put(vm, next),
                 Kind.GUARDS.put(vm, new GuardEntry(next, true)),
                 Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),
+                Kind.SERVING.delete(vm),
                 Kind.MIGRATIONS.delete(vm),
                 Kind.BOOKINGS.delete(vm),
                 Kind.RESIZES.delete(vm),

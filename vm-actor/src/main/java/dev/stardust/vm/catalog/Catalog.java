@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -20,6 +21,7 @@ public final class Catalog {
     private static final long CONFIRM_TIMEOUT_MS = 3_000;
 
     private final Registry registry;
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private volatile Picture picture = Picture.EMPTY;
     private volatile Supplier<Runnable> holds = () -> () -> {};
 
@@ -38,6 +40,12 @@ public final class Catalog {
     private synchronized void apply(List<WatchEvent> events) {
         boolean missedSome = events.stream().anyMatch(WatchEvent.Resync.class::isInstance);
         picture = missedSome ? Picture.of(registry.now()) : picture.after(events);
+        listeners.forEach(Runnable::run);
+    }
+
+    /** Calls the listener after each change of the view. It must not block. Internal: not part of the supported API. */
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
     }
 
     /** Returns the local view immediately. It may lack the latest writes. */

@@ -34,7 +34,11 @@ public enum ClusterSetting {
     /** Whether placement counts the measured memory use of VMs instead of their configured size. */
     OVERCOMMIT("off", "on|off", "on or off"),
     /** Whether the kernel merges equal memory pages of the VMs that start from now on. */
-    KSM("off", "on|off", "on or off");
+    KSM("off", "on|off", "on or off"),
+    /** The addresses of the cluster network; see {@link ClusterSubnet}. */
+    NETWORK_SUBNET("10.212.0.0/16", "[0-9.]{7,15}/[0-9]{1,2}", "a private subnet like 10.212.0.0/16"),
+    /** Whether a cluster with TLS encrypts the traffic of the cluster network between hosts. */
+    NETWORK_ENCRYPTION("on", "on|off", "on or off");
 
     private final String usual;
     private final String values;

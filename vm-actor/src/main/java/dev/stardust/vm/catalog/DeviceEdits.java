@@ -87,6 +87,18 @@ public final class DeviceEdits {
 
     /** Adds a network interface at the first free position. */
     public static ResolvedSpec addNetwork(ResolvedSpec vm, VmSpec.Network network) {
+        if (network.cluster() != null) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "cannot add a cluster network to VM " + vm.name()
+                            + " as a device. Add it to the deployment file, or use 'stardust run --net cluster:NAME'");
+        }
+        if (vm.clusterInterface().filter(cluster -> cluster.egress() != null).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot add a network interface to VM " + vm.name()
+                            + ": it would bypass the VM's egress rules. Allow the traffic in 'egress' instead");
+        }
         List<Nic> nics = new ArrayList<>(vm.networks());
         for (int i = 0; i < nics.size(); i++) {
             if (!vm.extras().shape().isAttached(Shape.network(i))) {
@@ -147,6 +159,13 @@ public final class DeviceEdits {
     private static ResolvedSpec removeNetwork(ResolvedSpec vm, int index) {
         if (!vm.extras().shape().isAttached(Shape.network(index))) {
             throw missing(vm, Shape.network(index));
+        }
+        if (vm.networks().get(index).cluster() != null) {
+            throw cannotRemove(
+                    ErrorCode.REFUSED,
+                    vm,
+                    Shape.network(index),
+                    "it is on the cluster network. Deploy or run the VM without that network instead");
         }
         List<Nic> nics = new ArrayList<>(vm.networks());
         Nic nic = nics.get(index);

@@ -29,6 +29,7 @@ import java.util.stream.Stream;
  * @param system the operating system, such as {@code macos}; null for Linux, and older versions omit it
  * @param containerProblem why the host cannot run containers; null if it can, and older versions omit it
  * @param containerWarning which limits the host cannot enforce on containers, or null
+ * @param networkProblem why the host cannot join the cluster network; null if it can, and older versions omit it
  */
 public record HostEntry(
         String name,
@@ -44,7 +45,8 @@ public record HostEntry(
         String tls,
         String system,
         String containerProblem,
-        String containerWarning) {
+        String containerWarning,
+        String networkProblem) {
     /** The feature level with restart and placement rules, fencing, events and garbage collection. */
     public static final int UPKEEP_LEVEL = 1;
 
@@ -69,8 +71,13 @@ public record HostEntry(
     /** Adds VMs that are created stopped, checks of secret files, and scheduled backups. */
     public static final int BACKUP_LEVEL = 8;
 
+    /** Adds the cluster network, and the options of a deploy that override its file. */
+    public static final int NETWORK_LEVEL = 9;
+
     /** The feature level of this version. */
-    public static final int LEVEL = BACKUP_LEVEL;
+    public static final int LEVEL = NETWORK_LEVEL;
+
+    static final String NO_NETWORK = "cannot join the cluster network: ";
 
     /** A setting of a VM that nodes below that feature level would ignore. */
     private record Feature(int level, String name, Predicate<Extras> isUsed) {}
@@ -113,6 +120,7 @@ public record HostEntry(
                 lackedCpus,
                 tls,
                 system,
+                null,
                 null,
                 null);
     }
@@ -188,7 +196,8 @@ public record HostEntry(
                 tls,
                 system,
                 containerProblem,
-                containerWarning);
+                containerWarning,
+                networkProblem);
     }
 
     /** Returns the TLS stage that the node had when it last registered. */
@@ -230,6 +239,12 @@ public record HostEntry(
      * unknown.
      */
     public Optional<String> unfitFor(ResolvedSpec spec) {
+        if (spec.clusterInterface().isPresent() && (level < NETWORK_LEVEL || networkProblem != null)) {
+            return Optional.of(
+                    networkProblem == null
+                            ? "runs an older Stardust without cluster networks"
+                            : NO_NETWORK + networkProblem);
+        }
         if (spec.hypervisor() == Hypervisor.CONTAINER) {
             return level < DENSITY_LEVEL
                     ? Optional.of("runs an older Stardust without containers")

@@ -102,6 +102,13 @@ public final class Kind<T> {
     public static final Kind<VolumeEntry> VOLUMES = json("volumes/", VolumeEntry.class);
     public static final Kind<VolumeSnapshot> VOLUME_SNAPSHOTS = json("volume-snapshots/", VolumeSnapshot.class);
 
+    public static final Kind<NetworkEntry> NETWORKS = json("networks/", NetworkEntry.class);
+    public static final Kind<AddressEntry> ADDRESSES = json("addresses/", AddressEntry.class);
+    public static final Kind<RouterEntry> ROUTERS = json("routers/", RouterEntry.class);
+
+    /** The members of the cluster network that take new connections. An entry outlasts a restart of the VM's node. */
+    public static final Kind<Boolean> SERVING = json("serving/", Boolean.class);
+
     /** Settings of the cluster: {@link #DEFAULT_KERNEL}, and each {@link ClusterSetting}. */
     public static final Kind<String> SETTINGS = json("settings/", String.class);
 
@@ -159,6 +166,10 @@ public final class Kind<T> {
             FIRST_READS,
             VOLUMES,
             VOLUME_SNAPSHOTS,
+            NETWORKS,
+            ADDRESSES,
+            ROUTERS,
+            SERVING,
             SETTINGS);
 
     private final String prefix;

@@ -14,7 +14,7 @@ final class MemoryCost {
         boolean passt = !on.driver().has(Capability.USER_NETWORK)
                 && on.driver().has(Capability.WORKER_CONNECTS)
                 && vm.linux() != null
-                && vm.networks().stream().anyMatch(nic -> nic.bridge() == null);
+                && vm.networks().stream().anyMatch(ResolvedSpec.Nic::usesNat);
         PersistentMemory persistent = vm.extras().persistentMemory();
         boolean ownWorker = vm.strict() || passt || vm.extras().mounts() || persistent != null;
         return vm.memoryMib()

@@ -380,7 +380,11 @@ public final class Picture {
 
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */
     public Optional<String> unfit(VmEntry vm, String host) {
-        return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec()));
+        return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec())).or(() -> vm.spec()
+                .clusterInterface()
+                .flatMap(member -> find(Kind.ROUTERS, host))
+                .map(RouterEntry::problem)
+                .map(HostEntry.NO_NETWORK::concat));
     }
 
     /** Returns the VMs that mount a volume, running or not. */

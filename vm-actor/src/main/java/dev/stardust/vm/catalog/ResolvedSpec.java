@@ -1,8 +1,10 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
@@ -21,6 +23,7 @@ import dev.stardust.vm.spec.Workload;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
@@ -273,25 +276,67 @@ public record ResolvedSpec(
      * @param limitMbits the bandwidth limit in Mbit/s in each direction; 0 for no limit
      * @param ports the host ports that are forwarded to it
      * @param address the IPv4 address that a host assigned, or null
+     * @param cluster the settings of an interface on the cluster network, whose addresses are in {@link Kind#ADDRESSES};
+     *     null for any other interface
      */
-    public record Nic(String bridge, String mac, int mtu, int limitMbits, List<PortForward> ports, String address) {
+    public record Nic(
+            String bridge,
+            String mac,
+            int mtu,
+            int limitMbits,
+            List<PortForward> ports,
+            String address,
+            @JsonInclude(JsonInclude.Include.NON_NULL) ClusterInterface cluster) {
         public Nic {
             ports = ports == null ? List.of() : List.copyOf(ports);
         }
 
+        /** Creates a NAT or bridged interface. */
+        public Nic(String bridge, String mac, int mtu, int limitMbits, List<PortForward> ports, String address) {
+            this(bridge, mac, mtu, limitMbits, ports, address, null);
+        }
+
         static Nic of(VmSpec.Network network) {
-            return new Nic(network.bridge(), network.mac(), network.mtu(), network.limitMbits(), network.ports(), null);
+            return new Nic(
+                    network.bridge(),
+                    network.mac(),
+                    network.mtu(),
+                    network.limitMbits(),
+                    network.ports(),
+                    null,
+                    network.cluster());
+        }
+
+        /** Whether the guest shares its host's address. */
+        public boolean usesNat() {
+            return bridge == null && cluster == null;
+        }
+
+        /** Returns the interface as {@code run --net} names it. */
+        public String label() {
+            return cluster != null
+                    ? "cluster:" + String.join(",", cluster.networks())
+                    : usesNat() ? "nat" : "bridge:" + bridge;
         }
 
         /** Returns this interface with the addresses that a host assigned. */
         public Nic made(GuestNic nic) {
-            String given = nic.address() == null ? null : nic.address().split("/", 2)[0];
-            return new Nic(bridge, nic.mac(), mtu, limitMbits, ports, given);
+            return addressed(
+                    nic.mac(), nic.address() == null ? null : nic.address().split("/", 2)[0]);
+        }
+
+        Nic addressed(String otherMac, String otherAddress) {
+            return new Nic(bridge, otherMac, mtu, limitMbits, ports, otherAddress, cluster);
+        }
+
+        /** Returns a copy with other settings for the cluster network. */
+        public Nic joining(ClusterInterface other) {
+            return new Nic(bridge, mac, mtu, limitMbits, ports, address, other);
         }
 
         /** Returns a similar interface for another VM, without this one's addresses and forwarded ports. */
         Nic forClone() {
-            return new Nic(bridge, null, mtu, limitMbits, List.of(), null);
+            return new Nic(bridge, null, mtu, limitMbits, List.of(), null, cluster == null ? null : cluster.forCopy());
         }
 
         /** Returns the request for a host to create this interface. */
@@ -528,6 +573,13 @@ public record ResolvedSpec(
     /** Returns the host ports that are forwarded to the VM. */
     public List<PortForward> hostPorts() {
         return networks.stream().flatMap(nic -> nic.ports().stream()).toList();
+    }
+
+    /** Returns the settings of the VM's first interface, if that is on the cluster network. */
+    public Optional<ClusterInterface> clusterInterface() {
+        return networks.isEmpty()
+                ? Optional.empty()
+                : Optional.ofNullable(networks.get(0).cluster());
     }
 
     /** Returns the positions of the network interfaces that the guest sees. */

@@ -61,6 +61,10 @@ public final class Roots {
             Kind.PLACEMENTS,
             Kind.BOOKINGS,
             Kind.MIGRATIONS,
+            Kind.NETWORKS,
+            Kind.ADDRESSES,
+            Kind.ROUTERS,
+            Kind.SERVING,
             Kind.SETTINGS);
 
     /** The owner of each root. The key is a type letter followed by the hex id. */

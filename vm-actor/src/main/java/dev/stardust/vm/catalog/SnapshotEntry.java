@@ -279,6 +279,7 @@ public record SnapshotEntry(
             int index = nics.size();
             if (index >= spec.networks().size()
                     || !Objects.equals(nic.bridge(), spec.networks().get(index).bridge())
+                    || nic.usesNat() != spec.networks().get(index).usesNat()
                     || nic.mtu() != spec.networks().get(index).mtu()) {
                 break;
             }
@@ -297,11 +298,7 @@ public record SnapshotEntry(
     private static String words(List<ResolvedSpec.Nic> nics) {
         return nics.isEmpty()
                 ? "none"
-                : String.join(
-                        ", ",
-                        nics.stream()
-                                .map(nic -> nic.bridge() == null ? "nat" : "bridge:" + nic.bridge())
-                                .toList());
+                : String.join(", ", nics.stream().map(ResolvedSpec.Nic::label).toList());
     }
 
     private static ClusterException refused(VmSpec wanted, String why) {

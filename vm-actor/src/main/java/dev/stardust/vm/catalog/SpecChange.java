@@ -262,11 +262,8 @@ public final class SpecChange {
         for (int i = 0; i < Math.min(nics.size(), made.networks().size()); i++) {
             ResolvedSpec.Nic nic = nics.get(i);
             ResolvedSpec.Nic had = made.networks().get(i);
-            if (nic.mac() == null || nic.mac().equals(had.mac())) {
-                nics.set(
-                        i,
-                        new ResolvedSpec.Nic(
-                                nic.bridge(), had.mac(), nic.mtu(), nic.limitMbits(), nic.ports(), had.address()));
+            if (nic.cluster() == null && (nic.mac() == null || nic.mac().equals(had.mac()))) {
+                nics.set(i, nic.addressed(had.mac(), had.address()));
             }
         }
         return wanted.withNetworks(nics);

@@ -43,14 +43,30 @@ final class SpecRestore {
      */
     static ResolvedSpec into(ResolvedSpec vm, ResolvedSpec saved) {
         if (saved.isSameVm(vm)) {
-            return saved;
+            return keepingMembership(vm, saved);
         }
         List<ResolvedSpec.Nic> unaddressed = saved.networks().stream()
-                .map(nic -> new ResolvedSpec.Nic(nic.bridge(), null, nic.mtu(), nic.limitMbits(), nic.ports(), null))
+                .map(nic -> nic.cluster() == null ? nic.addressed(null, null) : nic.forClone())
                 .toList();
         return SpecChange.keepingAddresses(
                 vm,
-                saved.toBuilder().networks(unaddressed).itself(null).id(vm.id()).build());
+                keepingMembership(
+                        vm,
+                        saved.toBuilder()
+                                .networks(unaddressed)
+                                .itself(null)
+                                .id(vm.id())
+                                .build()));
+    }
+
+    /** The guest cannot see the settings of its cluster network, so a restore does not bring back old ports or egress rules. */
+    private static ResolvedSpec keepingMembership(ResolvedSpec vm, ResolvedSpec saved) {
+        if (vm.clusterInterface().isEmpty() || saved.clusterInterface().isEmpty()) {
+            return saved;
+        }
+        List<ResolvedSpec.Nic> nics = new ArrayList<>(saved.networks());
+        nics.set(0, nics.get(0).joining(vm.clusterInterface().orElseThrow()));
+        return saved.withNetworks(nics);
     }
 
     static ResolvedSpec fromCachedBoot(ResolvedSpec vm, String key, ResolvedSpec booted) {

@@ -50,7 +50,7 @@ public record GuestAddresses(List<String> macs, String address, Map<String, Stri
                 ? 0
                 : (int) spec.networks().stream()
                         .limit(index)
-                        .filter(nic -> nic.bridge() == null)
+                        .filter(ResolvedSpec.Nic::usesNat)
                         .count();
     }
 
@@ -88,7 +88,7 @@ public record GuestAddresses(List<String> macs, String address, Map<String, Stri
         Map<String, String> others = new HashMap<>();
         String first = address;
         for (int index : spec.attachedNetworks()) {
-            boolean nat = spec.networks().get(index).bridge() == null;
+            boolean nat = spec.networks().get(index).usesNat();
             if (!nat && !bridged.hasNext()) {
                 break;
             }

@@ -33,14 +33,15 @@ final class GuestConfiguration {
 
     /**
      * Gives a clone its own machine id, host name and addresses. The id is stable, so a migration does not change it. A
-     * VM that was restored from its own snapshot keeps its identity and only gets a new random seed.
+     * VM that was restored from its own snapshot keeps its identity and only gets a new random seed, unless a backup has brought it into a cluster that gave it another address.
      */
     static void identify(
             GuestAgent agent, String vm, ResolvedSpec spec, StartSource.Restore source, GuestAddresses network) {
         byte[] seed = new byte[SEED_BYTES];
         new SecureRandom().nextBytes(seed);
         CompletionStage<Void> identified = source.origin() == StartSource.Origin.SAME_VM
-                ? agent.stir(seed)
+                ? withAddresses(
+                        agent.stir(seed), agent, spec.clusterInterface().isPresent() ? network : GuestAddresses.NONE)
                 : withAddresses(
                         agent.newIdentity(machineId(vm, spec, source.saved()), spec.hostName(), seed), agent, network);
         identified.whenComplete((done, failure) -> {

@@ -128,6 +128,10 @@ public final class RestartReasons {
 
     private void networks(boolean keepsFolder) {
         ResolvedSpec next = wanted.withHardware(has.extras().hardware());
+        refuseIf(
+                has.clusterInterface().isPresent() != wanted.clusterInterface().isPresent(),
+                "networks",
+                "a VM joins or leaves the cluster network only when it starts");
         for (int i : wanted.attachedNetworks()) {
             if (has.attachedNetworks().contains(i)) {
                 refuseIf(
@@ -135,7 +139,7 @@ public final class RestartReasons {
                         "networks",
                         "the ports and settings of an attached interface are fixed while the VM runs");
                 refuseIf(
-                        has.networks().get(i).bridge() == null
+                        has.networks().get(i).usesNat()
                                 && has.hypervisor().has(Capability.USER_NETWORK)
                                 && GuestAddresses.userSubnet(has, i) != GuestAddresses.userSubnet(next, i),
                         "networks",
@@ -143,7 +147,7 @@ public final class RestartReasons {
             } else {
                 refuseIf(
                         keepsFolder
-                                && wanted.networks().get(i).bridge() == null
+                                && wanted.networks().get(i).usesNat()
                                 && has.hypervisor().has(Capability.USER_NETWORK),
                         "networks",
                         CANNOT_MOVE);

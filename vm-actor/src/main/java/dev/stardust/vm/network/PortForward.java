@@ -97,12 +97,12 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
     }
 
     /** Whether the port is published only on a loopback address. */
-    boolean onlyLoopback() {
+    public boolean onlyLoopback() {
         return address != null && address.startsWith("127.");
     }
 
     /** Whether the port is published on all of the host's addresses. */
-    boolean everywhere() {
+    public boolean everywhere() {
         return address == null || address.equals(EVERYWHERE);
     }
 

@@ -45,7 +45,7 @@ public record Subnet(int address, int prefixLength) {
     }
 
     /** Parses an address like 10.213.0.2 into 32 bits. */
-    static int parseAddress(String text) {
+    public static int parseAddress(String text) {
         Matcher matcher = ADDRESS.matcher(text);
         boolean fits = matcher.matches();
         int address = 0;
@@ -60,7 +60,7 @@ public record Subnet(int address, int prefixLength) {
         return address;
     }
 
-    static String text(int address) {
+    public static String text(int address) {
         return (address >>> 24) + "." + (address >>> 16 & MAX_OCTET) + "." + (address >>> 8 & MAX_OCTET) + "."
                 + (address & MAX_OCTET);
     }
@@ -69,15 +69,15 @@ public record Subnet(int address, int prefixLength) {
         return bits == 0 ? 0 : -1 << (Integer.SIZE - bits);
     }
 
-    boolean contains(int other) {
+    public boolean contains(int other) {
         return (other & mask(prefixLength)) == address;
     }
 
-    boolean overlaps(Subnet other) {
+    public boolean overlaps(Subnet other) {
         return contains(other.address) || other.contains(address);
     }
 
-    String netmask() {
+    public String netmask() {
         return text(mask(prefixLength));
     }
 

@@ -75,7 +75,7 @@ public final class DeploymentSchema {
 
     private static DeploymentSchema probe(boolean alternative) {
         DeploymentSchema schema = new DeploymentSchema(alternative);
-        DeploymentSpec.read(new FieldReader.Errors("", schema), FieldReader.EMPTY_MAP, Map.of());
+        DeploymentSpec.read(new FieldReader.Errors("", schema), FieldReader.EMPTY_MAP, Map.of(), DeployOverrides.NONE);
         return schema;
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import dev.stardust.vm.network.ClusterInterface;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -37,19 +38,33 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
 
     /** Parses a file and overrides the replica count of the entries named in {@code counts}, which must have one. */
     public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
+        return parse(fileName, text, counts, DeployOverrides.NONE);
+    }
+
+    /** Parses a file with the options of a deploy. Internal: not part of the supported API. */
+    public static DeploymentSpec parse(
+            String fileName, String text, Map<String, Integer> counts, DeployOverrides overrides) {
         FieldReader.Errors errors = new FieldReader.Errors(fileName, null);
-        DeploymentSpec spec = read(errors, NodeParser.parse(fileName, text), counts);
+        DeploymentSpec spec = read(errors, NodeParser.parse(fileName, text), counts, overrides);
         errors.throwIfAny();
         return spec;
     }
 
-    static DeploymentSpec read(FieldReader.Errors errors, Node document, Map<String, Integer> counts) {
+    static DeploymentSpec read(
+            FieldReader.Errors errors, Node document, Map<String, Integer> counts, DeployOverrides overrides) {
         Map<String, Integer> unused = new TreeMap<>(counts);
         FieldReader fields = new FieldReader(errors, "", document);
         String name = fields.requiredText("name", VmFields.NAME, VmFields.NAME_RULE);
+        if (overrides.name() != null && VmFields.NAME.matcher(overrides.name()).matches()) {
+            name = overrides.name();
+        } else if (overrides.name() != null) {
+            fields.error("name", "--name must be " + VmFields.NAME_RULE);
+        }
         List<Node> groups = fields.list("vms", MAX_VMS);
-        String spread = fields.flag("spread", false) ? name : null;
+        boolean spreads = fields.flag("spread", false);
         Update update = Update.read(fields);
+        String network = fields.text("network", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
+        FileScope file = new FileScope(name, fields.flag("prefix", false), network, spreads, overrides);
         fields.finish();
         if (groups.isEmpty() && !fields.has("vms")) {
             fields.error("vms", "missing required field: expected a list of VMs");
@@ -61,7 +76,7 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         for (int i = 0; i < groups.size() && vms.size() <= MAX_VMS; i++) {
             String path = "vms[" + i + "]";
             FieldReader group = new FieldReader(errors, path, groups.get(i));
-            for (VmSpec vm : VmFields.read(group, name, spread, unused)) {
+            for (VmSpec vm : VmFields.read(group, file, unused)) {
                 String before = pathOfName.putIfAbsent(vm.name(), path);
                 if (before != null) {
                     group.error("name", "the name " + vm.name() + " is already used by " + before);
@@ -73,11 +88,14 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         if (vms.size() > MAX_VMS) {
             fields.error("vms", "a deployment can have at most " + MAX_VMS + " VMs");
         }
+        for (int port : file.unusedOverrides()) {
+            fields.error("vms", "cannot map port " + port + ": no VM of the file publishes it");
+        }
         for (String entry : unused.keySet()) {
             List<String> counted = vms.stream()
                     .map(VmSpec::name)
                     .filter(vm -> vm.endsWith("-1"))
-                    .map(vm -> vm.replaceFirst("-1$", ""))
+                    .map(vm -> vm.substring(file.prefix.length()).replaceFirst("-1$", ""))
                     .filter(other -> !other.equals(entry))
                     .toList();
             fields.error(

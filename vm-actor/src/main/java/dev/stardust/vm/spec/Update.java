@@ -1,5 +1,7 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+
 /**
  * The rolling update settings of a deployment.
  *
@@ -8,11 +10,29 @@ package dev.stardust.vm.spec;
  * @param deadlineS seconds within which a VM must become healthy
  * @param rollback whether all VMs are rolled back when one fails; otherwise the update halts
  * @param freshDisks whether a VM whose image changed boots the new image and loses its disk writes
+ * @param drainS seconds for which a replica on the cluster network may finish its connections; null for the default
  */
-public record Update(int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks) {
+public record Update(
+        int maxUnavailable,
+        int healthyS,
+        int deadlineS,
+        boolean rollback,
+        boolean freshDisks,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer drainS) {
+    private static final int USUAL_DRAIN_S = 30;
     private static final int LONGEST_S = 3_600;
     private static final int USUALLY_HEALTHY_S = 10;
     private static final int USUAL_DEADLINE_S = 300;
+
+    /** Creates settings with the default drain time. */
+    public Update(int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks) {
+        this(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, null);
+    }
+
+    /** Returns {@link #drainS}, or its default. */
+    public int drainLimitS() {
+        return drainS == null ? USUAL_DRAIN_S : drainS;
+    }
 
     /** Reads the {@code update} field, or returns null if it is absent. Errors are recorded in the reader. */
     static Update read(FieldReader file) {
@@ -21,12 +41,14 @@ public record Update(int maxUnavailable, int healthyS, int deadlineS, boolean ro
             return null;
         }
         FieldReader in = new FieldReader(file.errors(), "update", node);
+        int drainS = in.wholeNumber("drainS", USUAL_DRAIN_S, 0, LONGEST_S);
         Update update = new Update(
                 in.wholeNumber("maxUnavailable", 1, 1, DeploymentSpec.MAX_VMS),
                 in.wholeNumber("healthyS", USUALLY_HEALTHY_S, 0, LONGEST_S),
                 in.wholeNumber("deadlineS", USUAL_DEADLINE_S, 1, LONGEST_S),
                 in.flag("rollback", true),
-                in.flag("freshDisks", false));
+                in.flag("freshDisks", false),
+                in.has("drainS") ? drainS : null);
         in.finish();
         return update;
     }

@@ -3,6 +3,7 @@ package dev.stardust.vm.spec;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.vm.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -52,10 +53,9 @@ final class VmFields {
     /**
      * Returns one spec per replica, or none if the entry has no valid name. Errors are recorded in the reader.
      *
-     * @param spreadOfAll the spread group for VMs that set none, or null
      * @param counts overrides of the replica count by entry name; a used override is removed from the map
      */
-    static List<VmSpec> read(FieldReader in, String deployment, String spreadOfAll, Map<String, Integer> counts) {
+    static List<VmSpec> read(FieldReader in, FileScope file, Map<String, Integer> counts) {
         String name = in.requiredText("name", NAME, NAME_RULE);
         int written = in.wholeNumber("count", 0, 1, MAX_COUNT);
         int count = in.has("count") && counts.containsKey(name) ? counts.remove(name) : written;
@@ -73,9 +73,9 @@ final class VmFields {
                         .orElse(null));
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
-        List<VmSpec.Network> networks = NetworkFields.read(in, in.has("count"));
-        Extras extras = Extras.read(in, cpus.count(), memoryMib);
-        Rules rules = Rules.read(in);
+        List<VmSpec.Network> networks = NetworkFields.read(in, file, name);
+        Extras extras = withPrefix(in, Extras.read(in, cpus.count(), memoryMib), file.prefix);
+        Rules rules = placed(Rules.read(in), file.prefix, in.has("count") ? networks : List.of());
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
         var labels = in.texts(
@@ -85,7 +85,7 @@ final class VmFields {
                 LABEL_VALUE,
                 "a label needs a key of at most 128 characters without spaces or '=', and a single-line"
                         + " value of at most 255 characters");
-        String spread = in.flag("spread", false) || rules.apart() ? deployment + "/" + name : spreadOfAll;
+        String spread = in.flag("spread", false) || rules.apart() ? file.deployment + "/" + name : file.spread;
         Hypervisor hypervisor = RuntimeFields.read(in);
         Workload workload = WorkloadFields.read(in);
         requireNoneHidden(in, extras, workload.guest());
@@ -96,17 +96,20 @@ final class VmFields {
                     "a VM with a host directory or 'boot: bios' cannot be snapshotted: remove 'snapshots'");
         }
         in.finish();
-        if (in.has("count") && name.length() + 1 + Integer.toString(count).length() > MAX_NAME_LENGTH) {
+        String suffix = in.has("count") ? "-" + count : "";
+        if ((file.prefix + name + suffix).length() > MAX_NAME_LENGTH) {
             in.error(
                     "name",
-                    "the name is longer than " + MAX_NAME_LENGTH + " characters once the replica suffix -" + count
-                            + " is added");
+                    "the name is longer than " + MAX_NAME_LENGTH + " characters once the "
+                            + (file.prefix.isEmpty()
+                                    ? "replica suffix " + suffix + " is added"
+                                    : "prefix is added: " + file.prefix + name + suffix));
         }
         if (name.isEmpty()) {
             return List.of();
         }
         VmSpec spec = VmSpec.builder()
-                .name(name)
+                .name(file.prefix + name)
                 .base(base)
                 .memoryMib(memoryMib)
                 .cpus(cpus)
@@ -124,9 +127,42 @@ final class VmFields {
                 .build();
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
-                        .mapToObj(i -> spec.toBuilder().name(name + "-" + i).build())
+                        .mapToObj(i ->
+                                spec.toBuilder().name(spec.name() + "-" + i).build())
                         .toList()
                 : List.of(spec);
+    }
+
+    private static Extras withPrefix(FieldReader in, Extras extras, String prefix) {
+        List<VolumeMount> volumes = new ArrayList<>();
+        for (VolumeMount volume : extras.volumes()) {
+            String name = prefix + volume.name();
+            if (VolumeMount.wrongName(volume.name()).isEmpty()
+                    && !VolumeMount.wrongName(name).isEmpty()) {
+                in.error("volumes", "with the prefix, " + name + " is invalid: " + VolumeMount.wrongName(name));
+            }
+            volumes.add(new VolumeMount(
+                    name,
+                    volume.path(),
+                    volume.readOnly(),
+                    volume.sizeMib(),
+                    null,
+                    null,
+                    volume.replicated(),
+                    volume.dedup()));
+        }
+        return extras.withVolumes(volumes);
+    }
+
+    /** Replicas that publish a port in host mode cannot share a host. */
+    private static Rules placed(Rules rules, String prefix, List<VmSpec.Network> ofReplicas) {
+        boolean hostMode = ofReplicas.stream()
+                .anyMatch(network -> network.cluster() != null
+                        && network.cluster().ports().stream().anyMatch(PublishedPort::hostMode));
+        return rules.toBuilder()
+                .with(rules.with() == null ? null : prefix + rules.with())
+                .apart(rules.apart() || hostMode)
+                .build();
     }
 
     /** Rejects a tmpfs that would cover the mount point of a volume, a host directory or the persistent memory. */

@@ -1,6 +1,8 @@
 package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -141,11 +143,23 @@ public record VmSpec(
      * @param mac the MAC address, or null to derive one from the host and the VM
      * @param mtu the MTU in bytes
      * @param limitMbits the bandwidth limit per direction in Mbit/s; 0 for no limit
-     * @param ports published host ports
+     * @param ports the host ports that NAT publishes
+     * @param cluster the settings of an interface on the cluster network; null for any other interface
      */
-    public record Network(String bridge, String mac, int mtu, int limitMbits, List<PortForward> ports) {
+    public record Network(
+            String bridge,
+            String mac,
+            int mtu,
+            int limitMbits,
+            List<PortForward> ports,
+            @JsonInclude(JsonInclude.Include.NON_NULL) ClusterInterface cluster) {
         public Network {
             ports = List.copyOf(ports);
+        }
+
+        /** Creates a NAT or bridged interface. */
+        public Network(String bridge, String mac, int mtu, int limitMbits, List<PortForward> ports) {
+            this(bridge, mac, mtu, limitMbits, ports, null);
         }
     }
 

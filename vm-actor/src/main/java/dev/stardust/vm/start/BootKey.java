@@ -47,6 +47,7 @@ public final class BootKey {
      */
     public static Optional<String> of(ResolvedSpec spec, HypervisorChoice hypervisors) throws IOException {
         ImageLinux linux = spec.linux();
+        boolean cluster = spec.clusterInterface().isPresent();
 
         if (!StartSource.of(spec).isColdBoot()
                 || !HostSystem.IS_LINUX
@@ -58,10 +59,13 @@ public final class BootKey {
                 || spec.extras().mounts()
                 || spec.extras().persistentMemory() != null
                 || spec.extras().cd() != null
-                || (!hypervisors.choose(spec).has(Capability.USER_NETWORK) && KernelCommandLine.hasOwnAddress(spec))
+                || ((cluster || !hypervisors.choose(spec).has(Capability.USER_NETWORK))
+                        && KernelCommandLine.hasOwnAddress(spec))
                 || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {
             return Optional.empty();
         }
+        // QEMU's device has other features on a tap than on its user network.
+        String address = cluster ? "cluster" : GuestAddresses.QEMU_ADDRESS;
         Input seen = new Input(
                 VERSION,
                 hypervisors.machine(spec),
@@ -69,7 +73,7 @@ public final class BootKey {
                 spec.cpus(),
                 linux.kernel().manifest(),
                 LinuxFiles.initrdName(linux),
-                KernelCommandLine.withoutIdentity(spec, spec.networks().isEmpty() ? null : GuestAddresses.QEMU_ADDRESS),
+                KernelCommandLine.withoutIdentity(spec, spec.networks().isEmpty() ? null : address),
                 spec.disks().stream()
                         .map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : ""))
                         .toList(),

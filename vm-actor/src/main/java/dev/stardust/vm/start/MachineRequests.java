@@ -198,7 +198,7 @@ public final class MachineRequests {
         if (!HostSystem.IS_LINUX
                 && (!source.isColdBoot()
                         || !spec.extras().folders().isEmpty()
-                        || spec.networks().stream().anyMatch(nic -> nic.bridge() != null))) {
+                        || spec.networks().stream().anyMatch(nic -> !nic.usesNat()))) {
             throw new IOException(HostSystem.needsLinux("using migration, a bridge or a host directory"));
         }
     }

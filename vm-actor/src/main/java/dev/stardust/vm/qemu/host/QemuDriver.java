@@ -45,6 +45,7 @@ public final class QemuDriver extends HypervisorDriver {
                 && !spec.strict()
                 && !node.requests().mergesPages() // A spare may be mergeable although this VM must not be.
                 && spec.hostPorts().isEmpty()
+                && spec.clusterInterface().isEmpty()
                 && node.bootCache().isAutoRemoved(vm.spec())
                 && vm.permit().get() == null;
         return eligible ? spares.take(vm) : CompletableFuture.completedStage(Optional.empty());

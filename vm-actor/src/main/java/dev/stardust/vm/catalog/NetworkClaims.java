@@ -1,0 +1,239 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.network.Subnet;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The transactions that claim addresses, ports and networks of the cluster network. Each one rewrites {@link
+ * #LAST_ADDRESS} on the condition that it is unchanged, so no two of them decide on the same state.
+ */
+public final class NetworkClaims {
+    /** The setting with the address that was claimed last. The search continues after it, so addresses are reused late. */
+    private static final String LAST_ADDRESS = "last-address";
+
+    private final Picture picture;
+    private final ClusterSubnet subnet;
+    private final List<Op> ops = new ArrayList<>();
+    private final Set<Integer> taken = new HashSet<>();
+    private int last;
+
+    private NetworkClaims(Picture picture) {
+        this.picture = picture;
+        subnet = ClusterSubnet.of(picture);
+        last = picture.find(Kind.SETTINGS, LAST_ADDRESS)
+                .map(Subnet::parseAddress)
+                .filter(subnet::isForVm)
+                .orElse(subnet.lastVm());
+        picture.all(Kind.ADDRESSES).keySet().forEach(vm -> NetworkMember.addressOf(picture, vm)
+                .ifPresent(taken::add));
+    }
+
+    /**
+     * Returns the part of a deploy's transaction that gives its VMs their addresses and creates their networks.
+     *
+     * @throws ClusterException CONFLICT if a port is already published; REFUSED if no address is free
+     */
+    public static Change<Void> of(Picture picture, List<VmEntry> vms) {
+        List<ResolvedSpec> members = vms.stream()
+                .map(VmEntry::spec)
+                .filter(vm -> vm.clusterInterface().isPresent())
+                .toList();
+        if (!members.isEmpty() || !picture.all(Kind.ADDRESSES).isEmpty()) {
+            requireFreePorts(picture, vms);
+        }
+        if (members.isEmpty()) {
+            return new Change<>(List.of(), List.of(), null);
+        }
+        picture.requireLevel(HostEntry.NETWORK_LEVEL);
+        NetworkClaims claims = new NetworkClaims(picture);
+        claims.add(members, 0);
+        return claims.change(null);
+    }
+
+    /**
+     * Returns the transaction that gives an address to a VM which a recovered cluster state has adopted without one.
+     *
+     * @param present the address that its guest has, or 0
+     */
+    public static Change<Void> restore(Picture picture, String vm, int present) {
+        NetworkClaims claims = new NetworkClaims(picture);
+        claims.add(
+                picture
+                        .find(Kind.VMS, vm)
+                        .map(VmEntry::spec)
+                        .filter(spec -> spec.clusterInterface().isPresent())
+                        .stream()
+                        .toList(),
+                present);
+        return claims.change(null);
+    }
+
+    /** Returns the transaction that stores a host's entry, which keeps its slot or gets the first free one. */
+    public static Change<Void> router(Picture picture, String host, IntFunction<RouterEntry> inSlot) {
+        NetworkClaims claims = new NetworkClaims(picture);
+        Set<Integer> used = new HashSet<>();
+        picture.all(Kind.ROUTERS).forEach((other, router) -> {
+            if (!picture.hosts().containsKey(other)) {
+                claims.ops.add(Kind.ROUTERS.delete(other));
+            } else if (!other.equals(host)) {
+                used.add(router.slot());
+            }
+        });
+        int slot = IntStream.concat(
+                        picture.find(Kind.ROUTERS, host).stream().mapToInt(RouterEntry::slot),
+                        IntStream.range(0, claims.subnet.slots()))
+                .filter(candidate -> candidate < claims.subnet.slots() && !used.contains(candidate))
+                .findFirst()
+                .orElseThrow(() -> claims.full("hosts"));
+        claims.ops.add(Kind.ROUTERS.put(host, inSlot.apply(slot)));
+        return claims.change(null);
+    }
+
+    /** Returns the transaction that removes a network. Fails with CONFLICT while it has members. */
+    public static <T> Change<T> removeNetwork(Picture picture, String network, T result) {
+        picture.require(Kind.NETWORKS, "network", network);
+        List<String> members = NetworkMember.all(picture).stream()
+                .filter(member -> member.settings().networks().contains(network))
+                .map(NetworkMember::vm)
+                .toList();
+        if (!members.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot remove network " + network + ": it has " + some(members)
+                            + ". Remove the VMs first, or deploy them without the network");
+        }
+        NetworkClaims claims = new NetworkClaims(picture);
+        claims.ops.add(Kind.NETWORKS.delete(network));
+        return claims.change(result);
+    }
+
+    /** Returns the transaction that changes the subnet. Fails with CONFLICT while it has members. */
+    public static <T> Change<T> setSubnet(Picture picture, ClusterSubnet next, T result) {
+        picture.requireLevel(HostEntry.NETWORK_LEVEL);
+        NetworkClaims claims = new NetworkClaims(picture);
+        if (!next.equals(claims.subnet)) {
+            List<String> members =
+                    NetworkMember.all(picture).stream().map(NetworkMember::vm).toList();
+            if (!members.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot change network-subnet: " + claims.subnet + " has " + some(members)
+                                + ". Remove the VMs of all cluster networks first");
+            }
+            picture.all(Kind.ADDRESSES).keySet().forEach(vm -> claims.ops.add(Kind.ADDRESSES.delete(vm)));
+            picture.all(Kind.ROUTERS).keySet().forEach(host -> claims.ops.add(Kind.ROUTERS.delete(host)));
+        }
+        claims.ops.add(ClusterSetting.NETWORK_SUBNET.set(next.toString()));
+        return claims.change(result);
+    }
+
+    private static String some(List<String> vms) {
+        return vms.size() == 1 ? "the member " + vms.get(0) : vms.size() + " members, such as " + vms.get(0);
+    }
+
+    private void add(List<ResolvedSpec> members, int preferred) {
+        Set<String> networks = new TreeSet<>();
+        for (ResolvedSpec vm : members) {
+            networks.addAll(vm.clusterInterface().orElseThrow().networks());
+            if (NetworkMember.addressOf(picture, vm.name()).isEmpty()) {
+                int address = subnet.isForVm(preferred) && taken.add(preferred) ? preferred : nextFree();
+                ops.add(Kind.ADDRESSES.put(vm.name(), new AddressEntry(Subnet.text(address), vm.id())));
+                picture.find(Kind.SERVING, vm.name()).ifPresent(stale -> ops.add(Kind.SERVING.delete(vm.name())));
+            }
+        }
+        String now = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
+        networks.stream()
+                .filter(network -> picture.find(Kind.NETWORKS, network).isEmpty())
+                .forEach(network -> ops.add(Kind.NETWORKS.put(network, new NetworkEntry(now))));
+    }
+
+    private int nextFree() {
+        for (int left = subnet.lastVm() - subnet.firstVm(); left >= 0; left--) {
+            last = last == subnet.lastVm() ? subnet.firstVm() : last + 1;
+            if (taken.add(last)) {
+                return last;
+            }
+        }
+        throw full("VMs");
+    }
+
+    private ClusterException full(String of) {
+        return new ClusterException(
+                ErrorCode.REFUSED,
+                "the cluster's subnet " + subnet + " has no addresses left for " + of
+                        + ". Remove some, or remove all members and set a larger network-subnet");
+    }
+
+    private <T> Change<T> change(T result) {
+        ops.add(Kind.SETTINGS.put(LAST_ADDRESS, Subnet.text(last)));
+        List<Compare> when = List.of(picture.unchanged(Kind.SETTINGS, LAST_ADDRESS));
+        return new Change<>(when, ops, result);
+    }
+
+    /**
+     * A port of the cluster network is taken on every host, so no other VM can publish it, even with NAT. The VMs of one
+     * deployment may share it, because an update can move it from one group of replicas to another.
+     */
+    private static void requireFreePorts(Picture picture, List<VmEntry> vms) {
+        Set<String> own = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
+        Set<String> deployments = vms.stream()
+                .map(VmEntry::deployment)
+                .filter(name -> !name.isEmpty())
+                .collect(Collectors.toSet());
+        Map<String, String> everywhere = new HashMap<>();
+        Map<String, String> anywhere = new HashMap<>();
+        picture.vms().forEach((name, other) -> {
+            if (!own.contains(name) && !deployments.contains(other.deployment())) {
+                clusterPorts(other).forEach(port -> everywhere.putIfAbsent(port, name));
+                natPorts(other).forEach(port -> anywhere.putIfAbsent(port, name));
+            }
+        });
+        anywhere.putAll(everywhere);
+        for (VmEntry vm : vms) {
+            clusterPorts(vm).forEach(port -> refuseIfTaken(vm, port, anywhere.get(port)));
+            natPorts(vm).forEach(port -> refuseIfTaken(vm, port, everywhere.get(port)));
+        }
+    }
+
+    private static List<String> clusterPorts(VmEntry vm) {
+        return vm.spec().clusterInterface().map(ClusterInterface::ports).orElse(List.of()).stream()
+                .map(PublishedPort::key)
+                .toList();
+    }
+
+    private static List<String> natPorts(VmEntry vm) {
+        return vm.spec().hostPorts().stream().map(PublishedPort::key).toList();
+    }
+
+    private static void refuseIfTaken(VmEntry vm, String port, String holder) {
+        if (holder != null) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot publish port " + port + " for VM " + vm.spec().name() + ": VM " + holder
+                            + " already publishes it. "
+                            + (vm.deployment().isEmpty()
+                                    ? "Choose another port"
+                                    : "Map it to another port with 'stardust deploy --port " + port.replace("/udp", "")
+                                            + "=PORT FILE'")
+                            + ", or remove that VM");
+        }
+    }
+}

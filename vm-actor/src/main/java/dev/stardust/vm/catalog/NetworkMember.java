@@ -1,0 +1,80 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.network.Subnet;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A VM on the cluster network, as the cluster state describes it.
+ *
+ * @param host the id of its host
+ */
+public record NetworkMember(String vm, int address, String host, ClusterInterface settings, Service service) {
+    /** Whether a VM should get new connections. Better states come later. */
+    public enum Service {
+        /** It is not running, has not passed its health check, or is about to be updated. */
+        OUT,
+        /** It was healthy when its node stopped or died. It may well be running still. */
+        UNCONFIRMED,
+        IN
+    }
+
+    /** Returns all members, ordered by name. */
+    public static List<NetworkMember> all(Picture picture) {
+        List<NetworkMember> members = new ArrayList<>();
+        Set<Integer> seen = new HashSet<>();
+        for (String vm : picture.all(Kind.ADDRESSES).keySet()) {
+            // A cluster state that was merged from backups can assign an address twice.
+            find(picture, vm).filter(member -> seen.add(member.address)).ifPresent(members::add);
+        }
+        return members;
+    }
+
+    /** Returns the member of that name, if the VM exists and is on the cluster network. */
+    public static Optional<NetworkMember> find(Picture picture, String vm) {
+        Placement place = picture.placements().get(vm);
+        return addressOf(picture, vm).filter(address -> place != null).flatMap(address -> picture.vms()
+                .get(vm)
+                .spec()
+                .clusterInterface()
+                .map(settings ->
+                        new NetworkMember(vm, address, place.host(), settings, service(picture, vm, place.host()))));
+    }
+
+    /** A VM keeps its address even while a deploy has taken it off the cluster network. */
+    static Optional<Integer> addressOf(Picture picture, String vm) {
+        VmEntry entry = picture.vms().get(vm);
+        return picture.find(Kind.ADDRESSES, vm)
+                .filter(claim ->
+                        entry != null && Objects.equals(claim.id(), entry.spec().id()))
+                .map(claim -> Subnet.parseAddress(claim.address()));
+    }
+
+    private static Service service(Picture picture, String vm, String host) {
+        if (picture.find(Kind.SERVING, vm).isEmpty()) {
+            return Service.OUT;
+        }
+        return picture.stateOf(host) == HostState.ALIVE ? Service.IN : Service.UNCONFIRMED;
+    }
+
+    /** Returns those replicas that are in the best state, which may be {@link Service#OUT}. */
+    public static List<NetworkMember> best(Collection<NetworkMember> replicas) {
+        Service best = replicas.stream()
+                .map(NetworkMember::service)
+                .max(Comparator.naturalOrder())
+                .orElse(Service.OUT);
+        return replicas.stream().filter(replica -> replica.service == best).toList();
+    }
+
+    /** Returns the address in dotted form. */
+    public String addressText() {
+        return Subnet.text(address);
+    }
+}

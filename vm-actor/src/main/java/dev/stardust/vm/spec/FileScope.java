@@ -1,0 +1,56 @@
+package dev.stardust.vm.spec;
+
+import dev.stardust.vm.network.PortForward;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** The settings of a deployment file that apply to all of its VMs, and the host ports that its entries have published. */
+final class FileScope {
+    final String deployment;
+
+    /** The start of the names of the file's VMs, networks and volumes; may be empty. */
+    final String prefix;
+
+    /** The cluster network that every VM joins, or null. */
+    final String network;
+
+    /** The spread group of VMs that set none, or null. */
+    final String spread;
+
+    private final Map<Integer, Integer> portOverrides;
+    private final Set<Integer> unusedOverrides;
+    private final Map<String, Publisher> publishers = new HashMap<>();
+
+    private record Publisher(String path, boolean clusterWide) {}
+
+    FileScope(String deployment, boolean prefixed, String network, boolean spreads, DeployOverrides overrides) {
+        this.deployment = deployment;
+        this.prefix = prefixed ? deployment + "-" : "";
+        this.network = network;
+        this.spread = spreads ? deployment : null;
+        portOverrides = overrides.ports();
+        unusedOverrides = new TreeSet<>(portOverrides.keySet());
+    }
+
+    /** Returns the mapping with the host port that the deploy's options give it. */
+    PortForward overridden(PortForward port) {
+        unusedOverrides.remove(port.hostPort());
+        int hostPort = portOverrides.getOrDefault(port.hostPort(), port.hostPort());
+        return new PortForward(hostPort, port.guestPort(), port.address(), port.protocol());
+    }
+
+    /** Returns the overridden ports that no entry has published. */
+    Set<Integer> unusedOverrides() {
+        return unusedOverrides;
+    }
+
+    /** Notes that an entry publishes a port. VMs with NAT may repeat a port, because they can run on different hosts. */
+    void publish(FieldReader vm, String port, boolean clusterWide) {
+        Publisher first = publishers.putIfAbsent(port, new Publisher(vm.path("ports"), clusterWide));
+        if (first != null && (clusterWide || first.clusterWide())) {
+            vm.error("ports", "port " + port + " is already published by " + first.path() + ": choose another port");
+        }
+    }
+}
