@@ -17,6 +17,7 @@ import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
@@ -61,6 +62,7 @@ final class OpenApi {
             Guests.class,
             Images.class,
             Memories.class,
+            Networks.class,
             Nodes.class,
             Resizes.class,
             SecureBoot.class,

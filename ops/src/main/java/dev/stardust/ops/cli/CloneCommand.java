@@ -9,9 +9,11 @@ import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -20,7 +22,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {"Start copies of a running VM or a snapshot.", "Each clone resumes from the same point in time."
         },
-        footer = "stardust clone web --count 3")
+        footer = {"stardust clone web --count 3", "stardust clone web --name canary -p 8081:80"})
 final class CloneCommand extends ResultCommand<Plan> {
     @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
@@ -45,15 +47,27 @@ final class CloneCommand extends ResultCommand<Plan> {
             description = "Run the clones on this host (default: chosen by the scheduler).")
     private String host;
 
+    @Mixin
+    private NetworkOptions network;
+
     @Override
     Plan fetch(ApiClient client) {
         if (count < 1) {
             throw new CliException(CliException.USAGE, "--count must be at least 1, not " + count);
         }
+        if (network.disconnected()) {
+            throw new CliException(CliException.USAGE, "a clone has the interfaces of its original: omit --net none");
+        }
+        Map<String, Object> fields = network.fields(false);
+        if (!fields.isEmpty()) {
+            NetworkCommand.requireSupport(client, "the network options of 'clone'");
+        }
         List<String> names = name != null && count == 1 ? List.of(name) : numbered(client);
+        Snapshots.Clone request =
+                new Snapshots.Clone(of, names, host, fields.isEmpty() ? null : ApiClient.JSON.valueToTree(fields));
         return Interruption.noting(
                 "cloning continues in the background: see 'stardust job ls'",
-                () -> Jobs.run(client, Snapshots.CLONE, new Snapshots.Clone(of, names, host), of, state -> {}));
+                () -> RunErrors.withOptionNames(() -> Jobs.run(client, Snapshots.CLONE, request, of, state -> {})));
     }
 
     private List<String> numbered(ApiClient client) {

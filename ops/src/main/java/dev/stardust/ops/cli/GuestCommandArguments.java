@@ -25,7 +25,9 @@ final class GuestCommandArguments {
             "--sockets",
             "--runtime",
             "--idle-timeout",
-            "--dedup");
+            "--dedup",
+            "--network-alias",
+            "--egress");
 
     private GuestCommandArguments() {}
 

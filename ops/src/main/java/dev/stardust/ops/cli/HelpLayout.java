@@ -35,7 +35,7 @@ final class HelpLayout {
             new Group("Manage images and storage", "image kernel secure-boot volume tier files df prune"),
             new Group(
                     "Deploy and operate a cluster",
-                    "node cluster deploy plan validate deployment migrate drain rebalance"));
+                    "node cluster network deploy plan validate deployment migrate drain rebalance"));
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(
@@ -47,7 +47,7 @@ final class HelpLayout {
                     "Hardware options",
                     "--memory --max-memory --persistent-memory --cpus --max-cpus --sockets --cpu --runtime --hypervisor --balloon --console --rng --vsock"),
             new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret --dedup"),
-            new Group("Network options", "--net --publish --hostname --add-host --dns"),
+            new Group("Network options", "--net --publish --network-alias --egress --hostname --add-host --dns"),
             new Group(
                     "Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry --secure-boot"),
             new Group(

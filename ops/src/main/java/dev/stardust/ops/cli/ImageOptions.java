@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,12 +35,6 @@ final class ImageOptions {
     private List<String> secrets = List.of();
 
     @Option(
-            names = {"-p", "--publish"},
-            paramLabel = "HOST:GUEST",
-            description = "Forward a host port to a guest port, such as 8080:80. Repeatable.")
-    private List<String> ports = List.of();
-
-    @Option(
             names = {"-v", "--volume"},
             paramLabel = "NAME|DIR:/path[:ro]",
             description = {
@@ -66,10 +59,6 @@ final class ImageOptions {
         return remove;
     }
 
-    List<String> ports() {
-        return ports;
-    }
-
     /** Returns the path on the VM's host of each secret, by name. */
     Map<String, String> secrets() {
         Map<String, String> files = new LinkedHashMap<>();
@@ -83,7 +72,7 @@ final class ImageOptions {
     }
 
     /**
-     * Rejects all of these options except {@code -p} and {@code -d}, which apply to any VM. With {@code mounts}, {@code
+     * Rejects all of these options except {@code -d}, which applies to any VM. With {@code mounts}, {@code
      * --secret} and {@code -v} are allowed too.
      */
     void requireNoneBut(boolean mounts) {
@@ -132,45 +121,6 @@ final class ImageOptions {
                         .toAbsolutePath()
                         .normalize()
                         .toString());
-    }
-
-    /**
-     * Builds the {@code networks} field of an API request.
-     *
-     * @param networks the values of {@code --net}
-     * @param ofImage whether the VM gets a NAT network by default
-     */
-    static List<Map<String, Object>> networks(List<String> networks, List<String> ports, boolean ofImage) {
-        if (networks.contains("none")) {
-            if (networks.size() > 1 || !ports.isEmpty()) {
-                throw new CliException(CliException.USAGE, "--net none cannot be combined with -p or another --net");
-            }
-            return List.of();
-        }
-        List<Map<String, Object>> all = new ArrayList<>();
-        networks.forEach(network -> all.add(NetworkOption.parse(network)));
-        if (all.isEmpty() && (ofImage || !ports.isEmpty())) {
-            all.add(NetworkOption.parse("nat"));
-        }
-        if (!ports.isEmpty()) {
-            Map<String, Object> nat = all.stream()
-                    .filter(network -> network.get("type").equals("nat"))
-                    .findFirst()
-                    .orElseThrow(() -> new CliException(
-                            CliException.USAGE,
-                            "-p requires --net nat: a guest on a bridge is reached at its own address"));
-            List<String> led = new ArrayList<>();
-            if (nat.get("ports") instanceof List<?> there) {
-                there.forEach(port -> led.add(port.toString()));
-            }
-            ports.forEach(port -> led.add(port(port)));
-            nat.put("ports", led);
-        }
-        return all;
-    }
-
-    private static String port(String text) {
-        return NetworkOption.port("-p", text);
     }
 
     /** Generates a VM name from the image name and a random suffix. */

@@ -206,6 +206,7 @@ public final class Main {
         all.put("kernel", KernelCommand.class);
         all.put("secure-boot", SecureBootCommand.class);
         all.put("volume", VolumeCommand.class);
+        all.put("network", NetworkCommand.class);
         all.put("files", FilesCommand.class);
         all.put("base", BaseCommand.class);
         all.put("snapshot", SnapshotCommand.class);

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.network.PublishedPort;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -8,25 +8,30 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Parses a {@code --net} value: {@code nat}, {@code nat:PORTS} or {@code bridge:NAME}, optionally followed by {@code
+ * Parses a {@code --net} value: {@code nat}, {@code nat:PORTS}, {@code cluster:NAME} or {@code bridge:NAME}, optionally followed by {@code
  * ,limit=100Mbit}.
  */
 final class NetworkOption {
-    private static final Pattern FORM =
-            Pattern.compile("(?:nat(?::(?<port>[^,]+))?|bridge:(?<bridge>[^,]+))(?:,limit=(?<limit>.+))?");
+    private static final Pattern FORM = Pattern.compile(
+            "(?:nat(?::(?<port>[^,]+))?|bridge:(?<bridge>[^,]+)|cluster:(?<cluster>[^,]+))(?:,limit=(?<limit>.+))?");
 
     private NetworkOption() {}
 
     /** Returns an entry of {@code networks} in a deployment file. The node validates the values. */
     static Map<String, Object> parse(String text) {
         Matcher form = FORM.matcher(text);
-        String refusal = "--net must be nat, nat:8080:80 or bridge:NAME, optionally followed by ,limit=100Mbit, not '"
-                + text + "'";
+        String refusal =
+                "--net must be nat, nat:8080:80, cluster:NAME or bridge:NAME, optionally followed by ,limit=100Mbit, not '"
+                        + text + "'";
         if (!form.matches()) {
             throw new CliException(CliException.USAGE, refusal);
         }
         Map<String, Object> network = new LinkedHashMap<>();
-        network.put("type", form.group("bridge") == null ? "nat" : "bridged");
+        network.put(
+                "type", form.group("cluster") != null ? "cluster" : form.group("bridge") != null ? "bridged" : "nat");
+        if (form.group("cluster") != null) {
+            network.put("name", form.group("cluster"));
+        }
         if (form.group("port") != null) {
             network.put("ports", List.of(port(refusal, form.group("port"))));
         }
@@ -46,7 +51,7 @@ final class NetworkOption {
      */
     static String port(String refusal, String text) {
         try {
-            PortForward.parse(text);
+            PublishedPort.parse(text);
         } catch (IllegalArgumentException e) {
             throw new CliException(CliException.USAGE, refusal + ": " + e.getMessage());
         }

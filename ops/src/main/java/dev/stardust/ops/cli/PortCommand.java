@@ -46,7 +46,9 @@ final class PortCommand extends ResultCommand<Port[]> {
     void show(PrintWriter out, Port[] ports) {
         for (Port port : ports) {
             String there = (port.address() == null ? "" : port.address() + ":") + port.hostPort();
-            out.println(wanted == null ? inGuest(port) + " -> " + there : there);
+            String scope =
+                    port.mode() == null ? "" : port.mode().equals("host") ? " (on the VM's host)" : " (on every host)";
+            out.println(wanted == null ? inGuest(port) + " -> " + there + scope : there);
         }
     }
 }

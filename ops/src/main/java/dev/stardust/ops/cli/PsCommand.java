@@ -90,14 +90,19 @@ final class PsCommand extends ResultCommand<Vm[]> {
         // The column appears only while it adds something to the state.
         boolean busy = vms.stream()
                 .anyMatch(vm -> vm.operation() != null && !vm.operation().equals(vm.state()));
-        TextTable table =
-                new TextTable(Stream.of("NAME", "STATE", "HOST", "EPOCH", "MEMORY", "UPTIME", "OPERATION", "REASON")
+        boolean addressed = vms.stream().anyMatch(vm -> vm.address() != null);
+        TextTable table = new TextTable(
+                Stream.of("NAME", "STATE", "HOST", "EPOCH", "MEMORY", "UPTIME", "ADDRESS", "OPERATION", "REASON")
+                        .filter(column -> addressed || !column.equals("ADDRESS"))
                         .filter(column -> busy || !column.equals("OPERATION"))
                         .toArray(String[]::new));
         for (Vm vm : vms) {
             String uptime = vm.state().equals("running") && vm.uptimeMs() != null ? Units.duration(vm.uptimeMs()) : "";
             List<Object> row = new ArrayList<>(
                     Arrays.asList(vm.name(), state(vm), vm.host(), vm.epoch(), vm.memoryMib() + " MiB", uptime));
+            if (addressed) {
+                row.add(vm.address());
+            }
             if (busy) {
                 row.add(Objects.requireNonNullElse(vm.operation(), ""));
             }

@@ -35,6 +35,7 @@ import picocli.CommandLine.Spec;
         footer = {
             "stardust run --rm -it debian-12 bash",
             "stardust run -d --name web -p 8080:80 -v site:/var/www busybox httpd -f -h /var/www",
+            "stardust run -d --name db --net cluster:shop postgres",
             "stardust run --name web-2 --from web-1",
             "stardust run web.smolmachine"
         })
@@ -161,13 +162,8 @@ final class RunCommand implements Callable<Integer> {
                     + " kernel file).")
     private String boot;
 
-    @Option(
-            names = {"--net", "--network"},
-            paramLabel = "NETWORK",
-            description = "Connect a network: nat, nat:8080:80 (NAT with a published port), bridge:NAME (a bridge on"
-                    + " the host) or none. Append ,limit=100Mbit to limit traffic in each direction. Repeatable"
-                    + " (default for an image: nat).")
-    private List<String> networks = List.of();
+    @Mixin
+    private NetworkOptions network;
 
     @Option(
             names = "--hypervisor",
@@ -437,10 +433,7 @@ final class RunCommand implements Callable<Integer> {
         put(vm, "host", host);
         put(vm, "restart", restart);
         put(vm, "idleTimeout", idleTimeout);
-        List<Map<String, Object>> all = ImageOptions.networks(networks, ofImage.ports(), image);
-        if (!all.isEmpty()) {
-            vm.put("networks", all);
-        }
+        vm.putAll(network.fields(image));
         if (!images.isEmpty()) {
             vm.put("disks", images.stream().map(DiskOption::parse).toList());
         }

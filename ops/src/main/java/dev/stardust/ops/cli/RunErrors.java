@@ -14,6 +14,7 @@ final class RunErrors {
     private static final Pattern FIELD = Pattern.compile("([A-Za-z]+)(?:\\[[0-9]+]|\\.[A-Za-z]+)*: (.*)");
 
     private static final Map<String, String> WORDS = Map.ofEntries(
+            Map.entry("aliases", "--network-alias"),
             Map.entry("args", "COMMAND"),
             Map.entry("base", "--base"),
             Map.entry("boot", "--boot"),
@@ -24,6 +25,7 @@ final class RunErrors {
             Map.entry("diskSize", "--disk-size"),
             Map.entry("disks", "--disk"),
             Map.entry("dns", "--dns"),
+            Map.entry("egress", "--egress"),
             Map.entry("env", "--env"),
             Map.entry("hostname", "--hostname"),
             Map.entry("hosts", "--add-host"),
@@ -40,6 +42,7 @@ final class RunErrors {
             Map.entry("name", "--name"),
             Map.entry("networks", "--net or --publish"),
             Map.entry("persistentMemory", "--persistent-memory"),
+            Map.entry("ports", "--publish"),
             Map.entry("runtime", "--runtime"),
             Map.entry("secrets", "--secret"),
             Map.entry("secureBoot", "--secure-boot"),

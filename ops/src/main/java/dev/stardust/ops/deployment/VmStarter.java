@@ -22,6 +22,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -52,6 +53,18 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         if (!vm.has("memory") && !vm.has("base")) {
             vm.put("memory", RUN_MEMORY);
         }
+        if (moment == null && !vm.has("base")) {
+            return run(vm, host, passes, null, job);
+        }
+        return node.get().catalog().current().thenCompose(picture -> {
+            Optional.ofNullable(moment)
+                    .or(() -> picture.find(Kind.SNAPSHOTS, vm.path("base").asText()))
+                    .ifPresent(source -> CopyNetworks.complete(picture, vm, source.spec()));
+            return run(vm, host, passes, moment, job);
+        });
+    }
+
+    private CompletionStage<Plan> run(ObjectNode vm, String host, boolean passes, SnapshotEntry moment, Job job) {
         DeploymentSpec spec = SpecParser.parseOne(vm);
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(

@@ -10,6 +10,7 @@ import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
@@ -60,6 +61,7 @@ public final class RequestDescriptions {
             Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
             Map.entry(Images.SAVE_BASE, "save a base"),
             Map.entry(Images.REMOVE_BASE, "remove base %s"),
+            Map.entry(Networks.REMOVE, "remove network %s"),
             Map.entry(Nodes.INIT, "create a cluster"),
             Map.entry(Nodes.JOIN, "join a cluster"),
             Map.entry(Nodes.ADMIT, "admit a host"),

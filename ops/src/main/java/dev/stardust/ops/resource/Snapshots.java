@@ -245,8 +245,19 @@ public final class Snapshots {
      * @param of the name of the VM or snapshot
      * @param names the names of the new VMs
      * @param host the host to run them on; missing to let the scheduler choose
+     * @param network any of the fields networks, ports, aliases and egress of a VM in a
+     *     deployment file; missing for the original's networks and egress rules, without ports or aliases
      */
-    public record Clone(@Needed String of, @Needed List<String> names, String host) {}
+    public record Clone(@Needed String of, @Needed List<String> names, String host, JsonNode network) {
+        public Clone {
+            network = network == null || network.isNull() ? null : network;
+        }
+
+        /** A request for clones on the original's networks. */
+        public Clone(String of, List<String> names, String host) {
+            this(of, names, host, null);
+        }
+    }
 
     /**
      * A request to compare a snapshot with a later state.

@@ -48,8 +48,15 @@ public record VmSettings(
     /** A module of a Multiboot kernel. */
     public record BootModule(String path, String args) {}
 
-    /** A network interface. Without {@code bridge}, it uses NAT. */
-    public record Network(String name, String bridge, String mac, int mtu, Integer limitMbits, Boolean detached) {}
+    /** A network interface. Without {@code bridge} and {@code cluster}, which lists the networks it joins, it uses NAT. */
+    public record Network(
+            String name,
+            String bridge,
+            List<String> cluster,
+            String mac,
+            int mtu,
+            Integer limitMbits,
+            Boolean detached) {}
 
     /** The constraints on the VM's host. */
     public record Placement(Map<String, String> require, Map<String, String> prefer, String with, Boolean apart) {}

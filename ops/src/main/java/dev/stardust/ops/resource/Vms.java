@@ -90,6 +90,7 @@ public final class Vms {
      * @param restart its restart policy; missing for never
      * @param restarts the number of consecutive restarts by that policy; missing without a policy
      * @param operation the operation in progress, such as {@code migrating to node-2, 40%}; missing if there is none
+     * @param address its address on the cluster network; missing if it is not a member
      */
     public record Vm(
             String name,
@@ -113,7 +114,52 @@ public final class Vms {
             Map<String, String> labels,
             String restart,
             Integer restarts,
-            String operation) {
+            String operation,
+            String address) {
+        /** Creates a VM that is not on the cluster network. */
+        public Vm(
+                String name,
+                Long uptimeMs,
+                String worker,
+                Long workerPid,
+                String hypervisor,
+                Boolean ready,
+                String health,
+                Integer exitCode,
+                String state,
+                String reason,
+                String host,
+                String hostId,
+                long epoch,
+                int memoryMib,
+                String deployment,
+                Map<String, String> labels,
+                String restart,
+                Integer restarts,
+                String operation) {
+            this(
+                    name,
+                    uptimeMs,
+                    worker,
+                    workerPid,
+                    hypervisor,
+                    ready,
+                    health,
+                    exitCode,
+                    state,
+                    reason,
+                    host,
+                    hostId,
+                    epoch,
+                    memoryMib,
+                    deployment,
+                    labels,
+                    restart,
+                    restarts,
+                    operation,
+                    null);
+        }
+
         /** Creates a VM without an operation in progress. */
         public Vm(
                 String name,
@@ -212,6 +258,7 @@ public final class Vms {
      * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are
      *     none
      * @param restartPending true if it has stopped and its restart policy will start it again; else missing
+     * @param membership missing if it is not on the cluster network
      */
     public record Details(
             @JsonUnwrapped Vm vm,
@@ -226,7 +273,8 @@ public final class Vms {
             List<CpuSocket> sockets,
             List<String> drift,
             @JsonUnwrapped VmSettings settings,
-            Boolean restartPending) {
+            Boolean restartPending,
+            @JsonUnwrapped Networks.Membership membership) {
         /** Details without further settings. */
         public Details(
                 Vm vm,
@@ -240,7 +288,21 @@ public final class Vms {
                 Integer maxMemoryMib,
                 List<CpuSocket> sockets,
                 List<String> drift) {
-            this(vm, made, remove, id, revision, upToDate, outdated, maxCpus, maxMemoryMib, sockets, drift, null, null);
+            this(
+                    vm,
+                    made,
+                    remove,
+                    id,
+                    revision,
+                    upToDate,
+                    outdated,
+                    maxCpus,
+                    maxMemoryMib,
+                    sockets,
+                    drift,
+                    null,
+                    null,
+                    null);
         }
 
         /** Details with the default hotplug limits. */
@@ -316,8 +378,19 @@ public final class Vms {
      *
      * @param address the host address to listen on
      * @param protocol tcp or udp
+     * @param mode on the cluster network, whether the port answers on all hosts or only on the VM's host; missing for NAT
      */
-    public record Port(String address, int hostPort, int guestPort, @OneOf({"tcp", "udp"}) String protocol) {}
+    public record Port(
+            String address,
+            int hostPort,
+            int guestPort,
+            @OneOf({"tcp", "udp"}) String protocol,
+            @OneOf({"cluster", "host"}) String mode) {
+        /** A port that NAT publishes. */
+        public Port(String address, int hostPort, int guestPort, String protocol) {
+            this(address, hostPort, guestPort, protocol, null);
+        }
+    }
 
     /**
      * A disk of a VM.

@@ -57,6 +57,7 @@ import dev.stardust.ops.vm.HardwareEdits;
 import dev.stardust.ops.vm.KernelChange;
 import dev.stardust.ops.vm.MemoryService;
 import dev.stardust.ops.vm.MigrationService;
+import dev.stardust.ops.vm.NetworkService;
 import dev.stardust.ops.vm.SecureBootService;
 import dev.stardust.ops.vm.VmResizer;
 import dev.stardust.ops.vm.VmService;
@@ -112,6 +113,7 @@ public final class MemberRoutes {
         MemoryService memory = new MemoryService(node);
         GuestSessions sessions = new GuestSessions(node);
         new VmRoutes(vms).addTo(routes);
+        new NetworkRoutes(new NetworkService(node)).addTo(routes);
         new MigrationRoutes(migrations).addTo(routes);
         new ResizeRoutes(new VmResizer(node, new HardwareEdits(new LargerDisks(node)))).addTo(routes);
         new MemoryRoutes(memory, new CheckpointService(memory, vms)).addTo(routes);

@@ -3,6 +3,7 @@ package dev.stardust.ops.snapshot;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
+import dev.stardust.ops.deployment.CopyNetworks;
 import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.member.Member;
@@ -17,6 +18,9 @@ import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.Keeping;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -33,6 +37,8 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
             VmRestorer.requireSnapshotSupport(picture);
             request.names().forEach(name -> requireFree(picture, name));
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
+            // Invalid options are refused before the VM is paused.
+            Map<String, List<ResolvedSpec.Nic>> networks = networks(picture, request, snapshot);
             CompletionStage<SnapshotEntry> from = snapshot != null
                     ? CompletableFuture.completedStage(snapshot)
                     : member.snapshots()
@@ -45,7 +51,7 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
             return from.thenCompose(source -> starter.start(
                     picture,
                     request.names().stream()
-                            .map(name -> cloneOf(source, request.of(), name, host)
+                            .map(name -> cloneOf(source, request.of(), name, host, networks.get(name))
                                     .at(snapshot == null ? null : request.of()))
                             .toList(),
                     DeployOptions.CAREFUL,
@@ -53,10 +59,41 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
         });
     }
 
-    static VmEntry cloneOf(SnapshotEntry source, String sourceName, String name, String host) {
+    /** Returns the interfaces of each clone, or no entries if the clones simply get those of the original. */
+    private static Map<String, List<ResolvedSpec.Nic>> networks(
+            Picture picture, Snapshots.Clone request, SnapshotEntry snapshot) {
+        if (snapshot == null) {
+            picture.placed(request.of());
+        }
+        SnapshotEntry source = snapshot != null
+                ? snapshot
+                : SnapshotEntry.builder()
+                        .spec(picture.vms().get(request.of()).spec())
+                        .build();
+        if (request.network() == null && source.spec().clusterInterface().isEmpty()) {
+            return Map.of();
+        }
+        if (request.network() != null
+                && request.network().findValue("ports") != null
+                && request.names().size() > 1) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "several clones cannot publish the same port: start one clone at a time, or omit -p");
+        }
+        Map<String, List<ResolvedSpec.Nic>> networks = new HashMap<>();
+        request.names()
+                .forEach(name -> networks.put(
+                        name, CopyNetworks.ofClone(picture, source, request.of(), name, request.network())));
+        return networks;
+    }
+
+    /** With null {@code networks}, the clone gets the interfaces of the original. */
+    static VmEntry cloneOf(
+            SnapshotEntry source, String sourceName, String name, String host, List<ResolvedSpec.Nic> networks) {
+        ResolvedSpec clone = source.another(sourceName, name);
         return source.inheritedBy(
                 VmEntry.builder()
-                        .spec(source.another(sourceName, name))
+                        .spec(networks == null ? clone : clone.withNetworks(networks))
                         .host(host)
                         .build(),
                 field -> false);
@@ -64,7 +101,6 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
 
     /** The clones of a container start from a copy of its disks. */
     private static Keeping options(Picture picture, String vm) {
-        picture.placed(vm);
         ResolvedSpec spec = picture.vms().get(vm).spec();
         spec.requireNoFolders();
         return new Keeping(false, SaveRestrictions.savesOnlyDisks(spec), 0);

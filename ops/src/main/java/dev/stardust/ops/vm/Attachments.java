@@ -5,6 +5,8 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
@@ -12,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Describes a VM's disks, networks, volumes and host directories for the API. */
 final class Attachments {
@@ -42,18 +45,14 @@ final class Attachments {
         }
         for (int i = 0; i < vm.networks().size(); i++) {
             ResolvedSpec.Nic nic = vm.networks().get(i);
-            String ports = nic.ports().stream()
+            Stream<PortForward> published = nic.cluster() == null
+                    ? nic.ports().stream()
+                    : nic.cluster().ports().stream().map(PublishedPort::port);
+            String ports = published
                     .map(port -> " " + port.hostPort() + ":" + port.guestPort() + "/" + port.transport())
                     .collect(Collectors.joining());
             if (shape.isAttached(Shape.network(i))) {
-                all.add(new Attachment(
-                        Shape.network(i),
-                        "network",
-                        true,
-                        nic.bridge() == null ? "nat" + ports : "bridge:" + nic.bridge(),
-                        null,
-                        null,
-                        false));
+                all.add(new Attachment(Shape.network(i), "network", true, nic.label() + ports, null, null, false));
             }
         }
         for (VolumeMount volume : vm.extras().volumes()) {

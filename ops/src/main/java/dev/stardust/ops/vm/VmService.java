@@ -56,7 +56,9 @@ public record VmService(Supplier<Member> node) {
             String host = picture.placed(vm).host();
             CompletionStage<Map<String, VmView>> told =
                     picture.living().contains(host) ? queryHost(member, host) : CompletableFuture.completedFuture(null);
-            return told.thenApply(views -> VmViews.details(member, picture, vm, views));
+            return told.thenCombine(
+                    NetworkService.countRefused(member, picture, vm),
+                    (views, refused) -> VmViews.details(member, picture, vm, views, refused));
         });
     }
 

@@ -89,6 +89,7 @@ final class VmSettingsView {
                     return new VmSettings.Network(
                             name,
                             nic.bridge(),
+                            nic.cluster() == null ? null : nic.cluster().networks(),
                             nic.mac(),
                             nic.mtu(),
                             unless(0, nic.limitMbits()),

@@ -8,11 +8,13 @@ import dev.stardust.ops.resource.Vms.Details;
 import dev.stardust.ops.resource.Vms.Device;
 import dev.stardust.ops.resource.Vms.Made;
 import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.actor.NetworkRequest;
 import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -42,8 +44,10 @@ public final class VmViews {
      * Describes a VM for {@code inspect}.
      *
      * @param views the host's report of its VMs, or null if the host did not respond
+     * @param refused the host's count of the VM's refused traffic, or null
      */
-    public static Details details(Member member, Picture picture, String vm, Map<String, VmView> views) {
+    public static Details details(
+            Member member, Picture picture, String vm, Map<String, VmView> views, NetworkRequest.Response refused) {
         Vm described = describe(member, picture, vm, views);
         VmEntry entry = picture.vms().get(vm);
         DeploymentStatus status =
@@ -64,7 +68,10 @@ public final class VmViews {
                 shape.sockets() == 1 ? null : sockets(entry.spec()),
                 status == null ? null : entry.drift(),
                 VmSettingsView.of(entry),
-                restartPending ? true : null);
+                restartPending ? true : null,
+                NetworkMember.find(picture, vm)
+                        .map(joined -> NetworkViews.membership(joined, refused))
+                        .orElse(null));
     }
 
     private static List<Vms.CpuSocket> sockets(ResolvedSpec vm) {
@@ -152,13 +159,14 @@ public final class VmViews {
      */
     private static List<Vms.Port> ports(ResolvedSpec spec, String hypervisor) {
         String usual = hypervisor == null ? null : hypervisor.startsWith("qemu") ? "127.0.0.1" : "0.0.0.0";
-        return spec.networks().stream()
+        Stream<Vms.Port> nat = spec.networks().stream()
                 .flatMap(network -> network.ports().stream())
                 .map(port -> new Vms.Port(
                         port.address() == null ? usual : port.address(),
                         port.hostPort(),
                         port.guestPort(),
-                        port.transport()))
+                        port.transport()));
+        return Stream.concat(spec.clusterInterface().stream().flatMap(NetworkViews::ports), nat)
                 .toList();
     }
 
@@ -208,7 +216,10 @@ public final class VmViews {
                 picture.vms().get(name).labels(),
                 restarts ? rules.restartWords() : null,
                 restarts && known ? view.restarts() : null,
-                known ? view.operation() : null);
+                known ? view.operation() : null,
+                NetworkMember.find(picture, name)
+                        .map(NetworkMember::addressText)
+                        .orElse(null));
     }
 
     /** Explains why a host did not report a VM. */

@@ -55,17 +55,17 @@ class GuestOptionsTest {
 
     @Test
     void imagesDefaultToNatAndPublishPortsThere() {
-        assertEquals(List.of(Map.of("type", "nat")), ImageOptions.networks(List.of(), List.of(), true));
-        assertEquals(List.of(), ImageOptions.networks(List.of(), List.of(), false));
-        assertEquals(List.of(), ImageOptions.networks(List.of("none"), List.of(), true));
+        assertEquals(List.of(Map.of("type", "nat")), NetworkOptions.networks(List.of(), List.of(), true));
+        assertEquals(List.of(), NetworkOptions.networks(List.of(), List.of(), false));
+        assertEquals(List.of(), NetworkOptions.networks(List.of("none"), List.of(), true));
         assertEquals(
                 List.of(Map.of("type", "nat", "ports", List.of("8080:80", "53:53", "0.0.0.0:90-92:1-3/udp"))),
-                ImageOptions.networks(List.of("nat:8080:80"), List.of("53:53/tcp", "0.0.0.0:90-92:1-3/udp"), true));
+                NetworkOptions.networks(List.of("nat:8080:80"), List.of("53:53/tcp", "0.0.0.0:90-92:1-3/udp"), true));
         for (List<String> bad : List.of(List.of("none"), List.of("bridge:br0"))) {
-            assertThrows(CliException.class, () -> ImageOptions.networks(bad, List.of("1:1"), true));
+            assertThrows(CliException.class, () -> NetworkOptions.networks(bad, List.of("1:1"), true));
         }
         CliException alone =
-                assertThrows(CliException.class, () -> ImageOptions.networks(List.of(), List.of("53"), true));
+                assertThrows(CliException.class, () -> NetworkOptions.networks(List.of(), List.of("53"), true));
         assertTrue(alone.getMessage().startsWith("-p: expected [ADDRESS:]HOST_PORT:GUEST_PORT"), alone.getMessage());
     }
 

@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
@@ -54,6 +55,7 @@ class RequestPolicyTest {
                 Images.class,
                 GuestGc.class,
                 Memories.class,
+                Networks.class,
                 Nodes.class,
                 SecureBoot.class,
                 Snapshots.class,

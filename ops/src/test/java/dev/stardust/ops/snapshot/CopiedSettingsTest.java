@@ -167,6 +167,7 @@ class CopiedSettingsTest {
             entry("spec.extras.volumes.was", "derived from the name of a copied volume"),
             entry("spec.extras.volumes.readOnly", "a read-only volume is shared and not copied"),
             entry("spec.networks.address", "the host assigns it"),
+            entry("spec.networks.cluster", "it excludes a bridge; CopyNetworksTest covers it"),
             entry("spec.workload.args", "merged into the command when the image is resolved"),
             entry("spec.workload.entrypoint", "merged into the command when the image is resolved"));
 
@@ -253,7 +254,7 @@ class CopiedSettingsTest {
         Picture picture = Picture.of(
                 RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), ops)).state());
         VmView view = new VmView("v", "running", "", 1, 0, "", 0, "qemu/tcg", GuestView.NONE, null);
-        return Api.JSON.valueToTree(VmViews.details(null, picture, "v", Map.of("v", view)));
+        return Api.JSON.valueToTree(VmViews.details(null, picture, "v", Map.of("v", view), null));
     }
 
     @Test
@@ -264,7 +265,7 @@ class CopiedSettingsTest {
 
     @Test
     void aCloneAndARunFromASnapshotKeepEverySetting() {
-        assertDiffersOnlyIn(OWN_IN_A_COPY, VmCloner.cloneOf(snapshot(), "s", "copy", ""));
+        assertDiffersOnlyIn(OWN_IN_A_COPY, VmCloner.cloneOf(snapshot(), "s", "copy", "", null));
         assertDiffersOnlyIn(OWN_IN_A_COPY, runFrom(snapshot(), Map.of()));
     }
 

@@ -18,7 +18,9 @@ import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.HealthCheck;
@@ -63,6 +65,7 @@ public record PackedVm(
     private static final int MOST_DISKS = 8;
 
     private static final int MOST_NETWORKS = 4;
+    private static final int MOST_EGRESS_RULES = 64;
     private static final int LEAST_MIB = 8;
     private static final int MOST_WAIT_S = 24 * 3600;
     private static final Pattern DEVICE_NAME = Pattern.compile("[A-Za-z0-9_. -]{1,64}");
@@ -103,7 +106,13 @@ public record PackedVm(
             List<String> folders = vm.extras().folders().stream()
                     .map(folder -> folder.path() + (folder.readOnly() ? ":ro" : ""))
                     .toList();
-            return folders.isEmpty() && vm.hostPorts().isEmpty() ? null : new Wants(vm.hostPorts(), folders);
+            List<PortForward> ports = Stream.concat(
+                            vm.clusterInterface().stream()
+                                    .flatMap(cluster -> cluster.ports().stream())
+                                    .map(PublishedPort::port),
+                            vm.hostPorts().stream())
+                    .toList();
+            return folders.isEmpty() && ports.isEmpty() ? null : new Wants(ports, folders);
         }
 
         /** Returns the {@code run} options that provide these resources. */
@@ -173,7 +182,14 @@ public record PackedVm(
                         .map(disk -> disk.now(disk.manifest()))
                         .toList())
                 .networks(vm.networks().stream()
-                        .map(nic -> new ResolvedSpec.Nic(null, null, nic.mtu(), nic.limitMbits(), List.of(), null))
+                        .map(nic -> new ResolvedSpec.Nic(
+                                null,
+                                null,
+                                nic.mtu(),
+                                nic.limitMbits(),
+                                List.of(),
+                                null,
+                                nic.cluster() == null ? null : nic.cluster().forBundle()))
                         .toList())
                 .extras(vm.withFolders(List.of())
                         .extras()
@@ -364,6 +380,11 @@ public record PackedVm(
         require(vm.boot().modules().size() <= Boot.MOST_MODULES);
         vm.boot().modules().forEach(module -> require(module.path() != null && module.args() != null));
         vm.networks().forEach(ResolvedSpec.Nic::wanted); // The conversion validates the fields.
+        require(vm.networks().stream().skip(1).allMatch(nic -> nic.cluster() == null));
+        vm.clusterInterface()
+                .map(ClusterInterface::egress)
+                .ifPresent(rules -> require(
+                        rules.size() <= MOST_EGRESS_RULES && vm.networks().size() == 1));
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
         validateShape(vm.extras().shape());

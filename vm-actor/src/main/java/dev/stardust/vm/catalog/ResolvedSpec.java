@@ -335,8 +335,9 @@ public record ResolvedSpec(
         }
 
         /** Returns a similar interface for another VM, without this one's addresses and forwarded ports. */
-        Nic forClone() {
-            return new Nic(bridge, null, mtu, limitMbits, List.of(), null, cluster == null ? null : cluster.forCopy());
+        Nic forClone(String vm) {
+            return new Nic(
+                    bridge, null, mtu, limitMbits, List.of(), null, cluster == null ? null : cluster.forCopy(vm));
         }
 
         /** Returns the request for a host to create this interface. */

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
@@ -213,12 +214,7 @@ public record SnapshotEntry(
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
-        ResolvedSpec clone = SpecRestore.fromSnapshot(
-                        whole(snapshot),
-                        snapshot,
-                        name,
-                        spec.networks().stream().map(ResolvedSpec.Nic::forClone).toList(),
-                        false)
+        ResolvedSpec clone = SpecRestore.fromSnapshot(whole(snapshot), snapshot, name, networksOfClone(name), false)
                 .withFolders(List.of());
         boolean replacesOriginal = has(BACKUP) && name.equals(spec.name());
         return replacesOriginal
@@ -268,11 +264,17 @@ public record SnapshotEntry(
                     "which has " + spec.cpus().count() + " CPUs ("
                             + spec.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
-        return wanted.networks().isEmpty() ? began : began.withNetworks(networks(wanted));
+        return began.withNetworks(networksOfCopy(wanted));
     }
 
-    /** Returns the requested networks. They must match the snapshot's, except for ports, addresses and limits. */
-    private List<ResolvedSpec.Nic> networks(VmSpec wanted) {
+    /**
+     * Returns the interfaces of a new VM that starts from this snapshot. Requested ones must be of the snapshot's kinds;
+     * ports, addresses, limits and the names of cluster networks may differ. Internal: not part of the supported API.
+     */
+    public List<ResolvedSpec.Nic> networksOfCopy(VmSpec wanted) {
+        if (wanted.networks().isEmpty()) {
+            return networksOfClone(wanted.name());
+        }
         List<ResolvedSpec.Nic> nics = new ArrayList<>();
         for (VmSpec.Network network : wanted.networks()) {
             ResolvedSpec.Nic nic = ResolvedSpec.Nic.of(network);
@@ -283,7 +285,8 @@ public record SnapshotEntry(
                     || nic.mtu() != spec.networks().get(index).mtu()) {
                 break;
             }
-            nics.add(nic);
+            ClusterInterface saved = spec.networks().get(index).cluster();
+            nics.add(saved == null ? nic : nic.joining(nic.cluster().inheriting(saved)));
         }
         if (nics.size() != wanted.networks().size()
                 || nics.size() != spec.networks().size()) {
@@ -293,6 +296,10 @@ public record SnapshotEntry(
                             + ": omit 'networks' or list the same networks (ports may differ)");
         }
         return nics;
+    }
+
+    private List<ResolvedSpec.Nic> networksOfClone(String name) {
+        return spec.networks().stream().map(nic -> nic.forClone(name)).toList();
     }
 
     private static String words(List<ResolvedSpec.Nic> nics) {

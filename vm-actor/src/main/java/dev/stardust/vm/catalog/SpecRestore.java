@@ -46,7 +46,7 @@ final class SpecRestore {
             return keepingMembership(vm, saved);
         }
         List<ResolvedSpec.Nic> unaddressed = saved.networks().stream()
-                .map(nic -> nic.cluster() == null ? nic.addressed(null, null) : nic.forClone())
+                .map(nic -> nic.cluster() == null ? nic.addressed(null, null) : nic.forClone(vm.name()))
                 .toList();
         return SpecChange.keepingAddresses(
                 vm,

@@ -1,5 +1,7 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -7,7 +9,7 @@ import java.util.regex.Pattern;
  * The settings of a VM's interface on the cluster network. A VM has one such interface, its first, however many networks
  * it joins. The constructor validates all text, because it ends up in firewall rules.
  *
- * @param networks the private networks that the VM joins
+ * @param networks the private networks that the VM joins; empty only for a VM in or from a bundle that has not started yet
  * @param names its DNS names besides the VM's own name: the name of its replica group, and its aliases
  * @param prefix the start of the VM's name and of its networks' names that DNS queries may omit; may be empty
  * @param egress the {@link EgressRule}s for traffic to the outside; null if all is allowed
@@ -30,8 +32,7 @@ public record ClusterInterface(
         names = names == null ? List.of() : List.copyOf(names);
         prefix = prefix == null ? "" : prefix;
         ports = ports == null ? List.of() : List.copyOf(ports);
-        if (networks.isEmpty()
-                || !networks.stream().allMatch(NETWORK.asMatchPredicate())
+        if (!networks.stream().allMatch(NETWORK.asMatchPredicate())
                 || !names.stream().allMatch(DNS_NAME.asMatchPredicate())) {
             throw new IllegalArgumentException("invalid name of a cluster network or an alias");
         }
@@ -41,9 +42,33 @@ public record ClusterInterface(
         }
     }
 
-    /** Returns the settings of a clone, which joins the same networks but takes no traffic from the original. */
-    public ClusterInterface forCopy() {
-        return new ClusterInterface(networks, List.of(), prefix, List.of(), egress);
+    /**
+     * Returns the settings of a clone, which joins the same networks but takes no traffic from the original. A VM from a
+     * bundle gets a network of its own name.
+     */
+    public ClusterInterface forCopy(String vm) {
+        List<String> joined = networks.isEmpty() && NETWORK.matcher(vm).matches() ? List.of(vm) : networks;
+        if (joined.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "cannot name a network after VM " + vm + ": choose another name for the VM, or name its network");
+        }
+        return new ClusterInterface(joined, List.of(), prefix, List.of(), egress);
+    }
+
+    /** Returns the settings for a bundle, which name no network, alias or port of the cluster that runs it. */
+    public ClusterInterface forBundle() {
+        return new ClusterInterface(List.of(), List.of(), "", List.of(), egress);
+    }
+
+    /** Returns these settings for a copy. It keeps the original's egress rules unless it has its own. */
+    public ClusterInterface inheriting(ClusterInterface original) {
+        return new ClusterInterface(
+                networks,
+                names,
+                prefix.isEmpty() && networks.equals(original.networks) ? original.prefix : prefix,
+                ports,
+                egress == null ? original.egress : egress);
     }
 
     /** Returns the parsed {@link #egress}; empty if all traffic is allowed, and if none is. */

@@ -1,0 +1,101 @@
+package dev.stardust.ops.deployment;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.input.SpecParser;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.network.ClusterInterface;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Completes the network fields of a request for a copy of a VM, so that the request needs to name only what differs. */
+public final class CopyNetworks {
+    private static final Set<String> FIELDS = Set.of("networks", "ports", "aliases", "egress");
+
+    private CopyNetworks() {}
+
+    /**
+     * Returns the interfaces of a clone.
+     *
+     * @param fields the network fields of the request, or null
+     */
+    public static List<ResolvedSpec.Nic> ofClone(
+            Picture picture, SnapshotEntry source, String sourceName, String name, JsonNode fields) {
+        ObjectNode vm = JsonNodeFactory.instance.objectNode().put("name", name).put("base", sourceName);
+        if (fields != null) {
+            if (!(fields instanceof ObjectNode given)
+                    || !given.properties().stream().allMatch(field -> FIELDS.contains(field.getKey()))) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "'network' must be an object with any of the fields networks, ports, aliases and egress");
+            }
+            vm.setAll(given.deepCopy());
+        }
+        complete(picture, vm, source.spec());
+        return source.networksOfCopy(SpecParser.parseOne(vm).vms().get(0));
+    }
+
+    /** If the saved VM is on the cluster network, adds the interfaces that the request omits. */
+    static void complete(Picture picture, ObjectNode vm, ResolvedSpec saved) {
+        ClusterInterface cluster = saved.clusterInterface().orElse(null);
+        if (cluster == null) {
+            return;
+        }
+        JsonNode given = vm.path("networks");
+        boolean onlyPorts =
+                given.size() == 1 && given.path(0).size() == 1 && given.path(0).has("ports") && !vm.has("ports");
+        if (onlyPorts) {
+            vm.set("ports", given.path(0).get("ports"));
+        }
+        if (onlyPorts || given.isMissingNode() || given.isNull() || (given.isArray() && given.isEmpty())) {
+            String name = vm.path("name").asText();
+            if (cluster.networks().isEmpty()) {
+                requireUnused(picture, name);
+            }
+            ArrayNode own = vm.putArray("networks");
+            (cluster.networks().isEmpty() ? Stream.of(name) : cluster.networks().stream())
+                    .forEach(network -> own.addObject().put("type", "cluster").put("name", network));
+        }
+        if (vm.get("networks") instanceof ArrayNode entries
+                && entries.findValuesAsText("type").stream()
+                                .filter("cluster"::equals)
+                                .count()
+                        == entries.size()) {
+            entries.forEach(entry -> inherit(entry, saved.networks().get(0), entries.findValue("limit") == null));
+            saved.networks().stream().skip(1).forEach(nic -> {
+                ObjectNode entry = entries.addObject().put("type", nic.usesNat() ? "nat" : "bridged");
+                inherit(nic.usesNat() ? entry : entry.put("bridge", nic.bridge()), nic, true);
+            });
+        }
+    }
+
+    private static void inherit(JsonNode entry, ResolvedSpec.Nic saved, boolean withLimit) {
+        if (entry instanceof ObjectNode fields) {
+            fields.putIfAbsent("mtu", fields.numberNode(saved.mtu()));
+            if (withLimit && saved.limitMbits() > 0) {
+                fields.put("limit", saved.limitMbits() + "Mbit");
+            }
+        }
+    }
+
+    /** A bundle's author chooses the default name of its VM, which must not give access to an existing network. */
+    private static void requireUnused(Picture picture, String network) {
+        if (NetworkMember.all(picture).stream()
+                .anyMatch(member -> member.settings().networks().contains(network))) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot start VM " + network + ": a VM from a bundle gets a network of its own name, but network "
+                            + network
+                            + " already has members. Choose another name with --name, or join them with --net cluster:"
+                            + network);
+        }
+    }
+}
