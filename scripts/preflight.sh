@@ -156,14 +156,23 @@ missing_packages() { # purpose
       command -v unshare >/dev/null || wanted+=(util-linux)
       ;;
   esac
-  case "$1" in
-    soak | bench | test)
+  # For cluster networks, which only a node with root can host.
+  case "$1:$(id -u)" in
+    node:0 | demo:0 | soak:* | bench:* | test:*)
       command -v ip >/dev/null || [ -x /usr/sbin/ip ] || wanted+=(iproute2)
       command -v nft >/dev/null || [ -x /usr/sbin/nft ] || wanted+=(nftables)
       command -v dnsmasq >/dev/null || [ -x /usr/sbin/dnsmasq ] || wanted+=(dnsmasq-base)
+      command -v conntrack >/dev/null || [ -x /usr/sbin/conntrack ] || wanted+=(conntrack)
+      command -v sysctl >/dev/null || [ -x /usr/sbin/sysctl ] || wanted+=(procps)
+      # Never install wireguard-tools with its recommendations, which include a kernel.
+      command -v wg >/dev/null || wanted+=(wireguard-tools)
+      command -v wireguard-go >/dev/null || wanted+=(wireguard-go)
+      ;;
+  esac
+  case "$1" in
+    soak | bench | test)
       command -v passt >/dev/null || wanted+=(passt)
       command -v systemd-nspawn >/dev/null || wanted+=(systemd-container)
-      command -v sysctl >/dev/null || [ -x /usr/sbin/sysctl ] || wanted+=(procps)
       ;;
   esac
   case "$1" in

@@ -17,6 +17,9 @@ public final class FreePorts {
     /** The distance between the port bases of two nodes. */
     public static final int PORTS_PER_NODE = 10;
 
+    /** The last of them is the tunnel of the cluster network. */
+    private static final int PORTS_IN_USE = 5;
+
     /** Below the kernel's ephemeral port range, which starts at 32768. */
     private static final int FIRST_PORT_BASE = 17_700;
 
@@ -42,7 +45,7 @@ public final class FreePorts {
 
     private static boolean free(int base, int nodes) {
         for (int node = 0; node < nodes; node++) {
-            for (int port = base + node * PORTS_PER_NODE; port < base + node * PORTS_PER_NODE + 4; port++) {
+            for (int port = base + node * PORTS_PER_NODE; port < base + node * PORTS_PER_NODE + PORTS_IN_USE; port++) {
                 InetSocketAddress address = new InetSocketAddress(InetAddress.getLoopbackAddress(), port);
                 try (ServerSocket tcp = new ServerSocket();
                         DatagramChannel udp = DatagramChannel.open()) {
