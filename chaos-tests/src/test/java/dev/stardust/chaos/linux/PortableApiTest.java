@@ -97,13 +97,14 @@ class PortableApiTest {
                         .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
             // The other tests and soak tests of this class cover these routes.
-            if (!path.matches(".*/(stream|drain|backups)|/vms/.*/memory.*")) {
+            if (!path.matches(".*/(stream|drain|backups)|/vms/.*/memory.*|/networks/.*")) {
                 api.ok("GET " + path.replaceAll("\\{\\w+}", "api"));
             }
         }
         api.send(409, api.request("POST", "/cluster/init", ""));
         api.send(412, api.request("GET", "/vms/api/memory", ""));
         api.send(404, api.request("GET", "/nodes/node-1/drain", ""));
+        api.send(404, api.request("GET", "/networks/api", ""));
         api.send(401, api.request("GET", "/events/stream", "").setHeader("Authorization", "Bearer wrong"));
         api.send(400, api.request("GET", "/events/stream?after=nonsense", ""));
         api.send(413, api.request("POST", "/vms", " ".repeat((4 << 20) + 1)));
@@ -130,6 +131,23 @@ class PortableApiTest {
         assertEquals(
                 "node-2",
                 pair.cli().run("job", "inspect", job).json().at("/result/to").asText());
+    }
+
+    @Test
+    void aRenamedDeploymentKeepsItsNameWhenItIsScaledAndRolledBack() throws Exception {
+        String file = "{name: shop, prefix: true, vms: [{name: web, count: 2, memory: 32MiB, args: rate_mibs=0}]}";
+        api.ok("POST /plans/"
+                + api.ok("POST /plans?name=staging " + file).path("id").asText());
+
+        api.ok("POST /deployments/staging/scale {counts: {web: 1}}");
+        assertEquals("stopped", api.ok("GET /vms/staging-web-2").path("state").asText());
+        api.ok("POST /deployments/staging/rollback {}");
+        assertEquals("running", api.ok("GET /vms/staging-web-2").path("state").asText());
+
+        assertEquals(
+                "--name staging",
+                api.ok("GET /deployments/staging").at("/history/2/options").asText());
+        api.ok("DELETE /deployments/staging?force=true");
     }
 
     @Test

@@ -37,6 +37,9 @@ final class JsonSchemas {
         named.set("BundleRunSpec", run.deepCopy().without("required"));
         named.set("NewDiskSpec", named.withObjectProperty("DiskSpec").deepCopy().without("required"));
 
+        named.putObject("CloneNetworkSpec")
+                .put("type", "object")
+                .set("properties", fields.deepCopy().retain("networks", "ports", "aliases", "egress"));
         named.set("ErrorCode", oneOf(Stream.of(ErrorCode.values()).map(Enum::name)));
         ObjectNode error = named.putObject(ERROR).put("type", "object");
         error.withObjectProperty("properties").set("code", reference("ErrorCode"));

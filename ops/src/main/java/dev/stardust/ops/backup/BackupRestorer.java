@@ -16,8 +16,13 @@ import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkClaims;
+import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -50,6 +55,9 @@ import java.util.stream.Stream;
 final class BackupRestorer {
     /** The setting that names the backup whose restore has not finished. */
     private static final String STARTED = "restored-backup";
+
+    private static final String SUBNET = Kind.SETTINGS.key(ClusterSetting.NETWORK_SUBNET.label());
+    private static final String NETWORK_ENCRYPTION = Kind.SETTINGS.key(ClusterSetting.NETWORK_ENCRYPTION.label());
 
     /** Within the size limit of a transaction, even with the largest values. */
     private static final int ENTRIES_PER_CHANGE = 8;
@@ -164,6 +172,7 @@ final class BackupRestorer {
                         picture ->
                                 new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
         restoreEntries();
+        restoreSubnet();
         Map<String, String> failures = new ConcurrentHashMap<>();
         backup.volumes().forEach((name, volume) -> {
             try {
@@ -222,7 +231,9 @@ final class BackupRestorer {
     }
 
     private void restoreEntries() {
+        boolean networkInUse = !NetworkMember.all(current()).isEmpty();
         List<String> keys = backup.entries().keySet().stream()
+                .filter(key -> !key.equals(SUBNET) && !(networkInUse && key.equals(NETWORK_ENCRYPTION)))
                 .filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key("")))
                 // Garbage collection deletes a boot set whose image is not restored yet.
                 .sorted(Comparator.comparing(key -> key.startsWith(Kind.FIRST_READS.key(""))))
@@ -239,6 +250,26 @@ final class BackupRestorer {
                                                     key, backup.entries().get(key)))
                                             .toList(),
                                     null)));
+        }
+    }
+
+    /** Keeps a subnet that this cluster has set or uses. The restored VMs get new addresses in either case. */
+    private void restoreSubnet() {
+        String saved = backup.entries().get(SUBNET);
+        if (saved == null) {
+            return;
+        }
+        try {
+            ClusterSubnet subnet = ClusterSubnet.parse(Json.read(saved, String.class));
+            await(member.catalog()
+                    .change(
+                            "restoring network-subnet",
+                            picture -> picture.find(Kind.SETTINGS, ClusterSetting.NETWORK_SUBNET.label())
+                                            .isPresent()
+                                    ? new Change<>(List.of(), List.of(), null)
+                                    : NetworkClaims.setSubnet(picture, subnet, null)));
+        } catch (ClusterException | CompletionException e) {
+            warnings.add("this cluster keeps its own network-subnet: " + Causes.text(e));
         }
     }
 

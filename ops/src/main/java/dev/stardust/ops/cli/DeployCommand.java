@@ -27,7 +27,11 @@ import picocli.CommandLine.Spec;
                     + " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
                     + " happen."
         },
-        footer = {"stardust deploy shop.yaml", "stardust deploy --dry-run --prune shop.yaml"})
+        footer = {
+            "stardust deploy shop.yaml",
+            "stardust deploy --dry-run --prune shop.yaml",
+            "stardust deploy --name staging --port 8080=8081 shop.yaml"
+        })
 final class DeployCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -37,6 +41,9 @@ final class DeployCommand implements Callable<Integer> {
 
     @Mixin
     private FileOptions options;
+
+    @Mixin
+    private OverrideOptions overrides;
 
     @Option(
             names = "--plan",
@@ -67,17 +74,21 @@ final class DeployCommand implements Callable<Integer> {
     public Integer call() {
         if (planned == null
                 ? file == null
-                : file != null || dryRun || !options.query().isEmpty()) {
+                : file != null
+                        || dryRun
+                        || overrides.isGiven()
+                        || !options.query().isEmpty()) {
             throw new CliException(
                     CliException.USAGE,
-                    "deploy needs either a FILE, or --plan ID without --dry-run, --prune and --fresh-disk");
+                    "deploy needs either a FILE, or --plan ID without --dry-run, --prune, --fresh-disk, --name and --port");
         }
         ApiClient client = node.client();
         if (planned != null) {
             return follow(client, client.tree(Deployments.APPLY, null, "", planned));
         }
         String text = TextFiles.read(file);
-        Plan plan = ApiClient.read(upload(client, file, text, Deployments.PLAN, options.query()), Plan.class);
+        String query = overrides.addedTo(options.query(), client);
+        Plan plan = ApiClient.read(upload(client, file, text, Deployments.PLAN, query), Plan.class);
         PrintWriter out = spec.commandLine().getOut();
         if (dryRun) {
             output.print(out, plan, o -> changes(plan).print(o));
@@ -86,7 +97,7 @@ final class DeployCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         plan.changes().forEach(change -> announce(err, change));
         err.flush();
-        return follow(client, upload(client, file, text, Deployments.DEPLOY, options.query()));
+        return follow(client, upload(client, file, text, Deployments.DEPLOY, query));
     }
 
     /** Waits for the deployment. With --detach, waits only until the job reports its planned changes or fails. */

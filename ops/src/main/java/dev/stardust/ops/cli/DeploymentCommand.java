@@ -90,7 +90,8 @@ final class DeploymentCommand {
             out.println("# quota: " + Quota.words(details.quota()));
             details.history().stream().reduce((earlier, later) -> later).ifPresent(file -> {
                 out.println("# revision " + file.revision()
-                        + (file.counts().isEmpty() ? "" : ", scaled to " + file.counts()));
+                        + (file.counts().isEmpty() ? "" : ", scaled to " + file.counts())
+                        + (file.options() == null ? "" : ", deployed with " + Printable.of(file.options())));
                 Objects.requireNonNullElse(file.text(), "# the file was too large to be stored")
                         .lines()
                         .map(Printable::of)

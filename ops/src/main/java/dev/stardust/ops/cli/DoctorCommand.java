@@ -4,6 +4,7 @@ import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.HostChecks;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Check this host and its cluster, and print fixes.",
-            "Checks KVM, QEMU, permissions, ports, firewall, disk, clock, certificates, versions and copies of chunks, and boots a small Linux on each hypervisor of the node. Without a node, checks only this host. Exits with 6 if a check reports an error."
+            "Checks KVM, QEMU, permissions, ports, firewall, disk, clock, certificates, versions, copies of chunks and the cluster network, and boots a small Linux on each hypervisor of the node. Without a node, checks only this host. Exits with 6 if a check reports an error."
         },
         footer = {"stardust doctor", "stardust doctor --no-boot -o json"})
 final class DoctorCommand implements Callable<Integer> {
@@ -162,6 +163,16 @@ final class DoctorCommand implements Callable<Integer> {
         ClusterChecks.ofCluster(cluster).forEach(finding -> add("", finding));
         if (!cluster.leader().equals(Nodes.NO_LEADER)) {
             StatusChecks.all(StatusChecks.of(client), data.command("up")).forEach(finding -> add("", finding));
+            NetworkChecks.run(() -> client.ask(Networks.PROBE, null), this::addToGroup);
+        }
+    }
+
+    /** Adds a finding after the last one of its host, so that the host's heading is not repeated. */
+    private void addToGroup(String host, Finding finding) {
+        int last = rows.stream().map(Row::host).toList().lastIndexOf(host);
+        add(host, finding);
+        if (last >= 0) {
+            rows.add(last + 1, rows.remove(rows.size() - 1));
         }
     }
 

@@ -145,7 +145,9 @@ final class MaintenanceCommands {
                                 + " overcommit (on, off) places VMs by their measured memory use."
                                 + " ksm (on, off) merges equal memory pages of VMs that start afterwards."
                                 + " cpu-baseline is the default CPU model of new VMs."
-                                + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host.")
+                                + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host."
+                                + " network-subnet is the address range of all cluster networks."
+                                + " network-encryption (on, off) encrypts their traffic between the hosts of a cluster with TLS.")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")

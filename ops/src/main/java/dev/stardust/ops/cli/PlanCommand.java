@@ -20,6 +20,9 @@ final class PlanCommand extends ResultCommand<Plan> {
     @Mixin
     private FileOptions options;
 
+    @Mixin
+    private OverrideOptions overrides;
+
     @Parameters(
             paramLabel = "FILE",
             converter = TextFiles.AsTyped.class,
@@ -29,7 +32,12 @@ final class PlanCommand extends ResultCommand<Plan> {
     @Override
     Plan fetch(ApiClient client) {
         return ApiClient.read(
-                DeployCommand.upload(client, file, TextFiles.read(file), Deployments.KEEP_PLAN, options.query()),
+                DeployCommand.upload(
+                        client,
+                        file,
+                        TextFiles.read(file),
+                        Deployments.KEEP_PLAN,
+                        overrides.addedTo(options.query(), client)),
                 Plan.class);
     }
 

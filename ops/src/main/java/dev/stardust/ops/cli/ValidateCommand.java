@@ -21,6 +21,9 @@ final class ValidateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
+    @Mixin
+    private OverrideOptions overrides;
+
     @Parameters(
             paramLabel = "FILE",
             converter = TextFiles.AsTyped.class,
@@ -32,7 +35,8 @@ final class ValidateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        DeployCommand.upload(node.client(), file, TextFiles.read(file), Deployments.VALIDATE, "");
+        ApiClient client = node.client();
+        DeployCommand.upload(client, file, TextFiles.read(file), Deployments.VALIDATE, overrides.addedTo("", client));
         spec.commandLine().getOut().println(file + ": ok");
         spec.commandLine().getOut().flush();
         return 0;

@@ -16,7 +16,6 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -83,8 +82,7 @@ public record DeploymentChanges(
     static Integer previousRevision(NavigableMap<Integer, Revision> all) {
         Revision now = all.lastEntry().getValue();
         return all.descendingMap().entrySet().stream()
-                .filter(old -> !Arrays.equals(old.getValue().packed(), now.packed())
-                        || !old.getValue().counts().equals(now.counts()))
+                .filter(old -> !old.getValue().describesSameVms(now))
                 .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(null);
@@ -93,7 +91,10 @@ public record DeploymentChanges(
     private CompletionStage<Plan> redeploy(
             Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
         return deployments.deployAgain(
-                Revision.of(file.file(), file.text(), counts, note, true, Set.of()), scaled, job);
+                Revision.of(file.file(), file.text(), counts, note, true, Set.of())
+                        .overriding(file.overrides()),
+                scaled,
+                job);
     }
 
     public CompletionStage<Limits> setQuota(String name, Limits wanted) {

@@ -16,6 +16,7 @@ import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import java.util.List;
 import java.util.Map;
@@ -32,15 +33,15 @@ import java.util.stream.Collectors;
 public record DeploymentService(Supplier<Member> node, SpecResolver resolver, VmStarter starter) {
     private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
-    public CompletionStage<Valid> validate(String file, String text) {
-        DeploymentSpec spec = SpecParser.parse(file, text, Map.of());
+    public CompletionStage<Valid> validate(String file, String text, DeployOverrides overrides) {
+        DeploymentSpec spec = SpecParser.parse(file, text, Map.of(), overrides);
         return resolver.resolved(spec, spec.name(), "", null)
                 .thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
     /** With {@code keeps}, the plan is stored for {@link #apply}. */
     public CompletionStage<Plan> plan(String file, String text, Revision revision, boolean keeps) {
-        DeploymentSpec spec = SpecParser.parse(file, text, Map.of());
+        DeploymentSpec spec = SpecParser.parse(file, text, Map.of(), revision.overridesOrNone());
 
         return resolver.resolved(spec, spec.name(), "", null)
                 .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, Set.of()))
@@ -107,14 +108,15 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
             String by,
             Job job,
             UnaryOperator<Resolved> adjust) {
-        DeploymentSpec spec = SpecParser.parse(revision.file(), text, revision.counts());
+        DeploymentSpec spec = SpecParser.parse(revision.file(), text, revision.counts(), revision.overridesOrNone());
+        Set<String> groups = scaled.stream().map(spec.prefix()::concat).collect(Collectors.toSet());
         EventLog events = node.get().keepers().events();
         events.add("deployment", spec.name(), revision.note() + " started", by);
         return resolver.resolved(spec, spec.name(), "", null)
                 .thenApply(adjust)
-                .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, scaled))
+                .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, groups))
                 .thenCompose(wanted -> starter.submit(
-                        spec.name(), wanted, SpecResolver.options(spec, wanted, revision, plan, scaled), job))
+                        spec.name(), wanted, SpecResolver.options(spec, wanted, revision, plan, groups), job))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",
                         spec.name(),

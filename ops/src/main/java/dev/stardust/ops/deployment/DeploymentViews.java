@@ -108,7 +108,8 @@ public record DeploymentViews(Supplier<Member> node, VmService vms) {
                         file.made(),
                         file.note() + (unfinished ? ", " + rollout.state().label() : ""),
                         file.counts(),
-                        file.packed() == null ? null : file.text()));
+                        file.packed() == null ? null : file.text(),
+                        file.overrides() == null ? null : file.overrides().options()));
             });
             List<Vm> its = of(name, all);
             return new Deployments.Details(

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.SpecException;
 import java.util.Map;
@@ -28,9 +29,10 @@ public final class SpecParser {
         }
     }
 
-    public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
+    public static DeploymentSpec parse(
+            String fileName, String text, Map<String, Integer> counts, DeployOverrides overrides) {
         try {
-            return DeploymentSpec.parse(fileName, text, counts);
+            return DeploymentSpec.parse(fileName, text, counts, overrides);
         } catch (SpecException e) {
             // A file that is being scaled was valid before, so its line numbers would mislead.
             throw new ClusterException(

@@ -21,7 +21,7 @@ public final class Deployments {
                     "/deployments",
                     Plan.class,
                     "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM,"
-                            + " reset that VM's disks to its images. With ?dry-run=true, return the plan and change"
+                            + " reset that VM's disks to its images. With ?name=NAME, deploy it under that name. With ?port=FILE_PORT=PORT, publish another host port. With ?dry-run=true, return the plan and change"
                             + " nothing.")
             .asJob();
 
@@ -73,7 +73,9 @@ public final class Deployments {
     private static <A> Operation<String, A> postFile(String path, Class<A> answer, String summary) {
         return Operation.post(path, String.class, answer, summary)
                 .withFlag("prune")
-                .withParameter("fresh-disk", String[].class);
+                .withParameter("fresh-disk", String[].class)
+                .withParameter("name", String.class)
+                .withParameter("port", String[].class);
     }
 
     /** The result of validating a deployment file: the number of VMs in it. */
@@ -174,8 +176,15 @@ public final class Deployments {
      *
      * @param counts replica counts that override those in the file
      * @param text the deployment file; missing if it was too large to store
+     * @param options the options of the deploy that replaced values of the file, such as {@code --name staging}; missing if there were none
      */
-    public record Version(int revision, String made, String note, Map<String, Integer> counts, String text) {}
+    public record Version(
+            int revision, String made, String note, Map<String, Integer> counts, String text, String options) {
+        /** A revision without such options. */
+        public Version(int revision, String made, String note, Map<String, Integer> counts, String text) {
+            this(revision, made, note, counts, text, null);
+        }
+    }
 
     /** A request to scale a deployment: the replica count for each named entry of its file. */
     public record Scale(Map<String, Integer> counts) {}

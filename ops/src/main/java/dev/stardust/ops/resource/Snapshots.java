@@ -248,7 +248,11 @@ public final class Snapshots {
      * @param network any of the fields networks, ports, aliases and egress of a VM in a
      *     deployment file; missing for the original's networks and egress rules, without ports or aliases
      */
-    public record Clone(@Needed String of, @Needed List<String> names, String host, JsonNode network) {
+    public record Clone(
+            @Needed String of,
+            @Needed List<String> names,
+            String host,
+            @DescribedAs(schema = "CloneNetworkSpec") JsonNode network) {
         public Clone {
             network = network == null || network.isNull() ? null : network;
         }

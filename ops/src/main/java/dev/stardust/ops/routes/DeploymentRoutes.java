@@ -10,6 +10,7 @@ import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.DeployOverrides;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -18,7 +19,7 @@ import java.util.Set;
 record DeploymentRoutes(
         DeploymentService deployments, DeploymentViews views, DeploymentChanges changes, VmStarter starter) {
     void addTo(Routes routes) {
-        routes.on(Deployments.VALIDATE, call -> deployments.validate(name(call), call.body()))
+        routes.on(Deployments.VALIDATE, call -> deployments.validate(name(call), call.body(), overrides(call)))
                 .on(Deployments.PLAN, call -> deployments.plan(name(call), call.body(), revision(call), false))
                 .on(Deployments.KEEP_PLAN, call -> deployments.plan(name(call), call.body(), revision(call), true))
                 .on(
@@ -47,12 +48,17 @@ record DeploymentRoutes(
         String name = name(file);
         String last = name.substring(name.lastIndexOf('/') + 1);
         return Revision.of(
-                name,
-                file.body(),
-                Map.of(),
-                "deploy of " + last,
-                file.is("prune"),
-                new HashSet<>(file.all("fresh-disk")));
+                        name,
+                        file.body(),
+                        Map.of(),
+                        "deploy of " + last,
+                        file.is("prune"),
+                        new HashSet<>(file.all("fresh-disk")))
+                .overriding(overrides(file));
+    }
+
+    private static DeployOverrides overrides(Call<String> file) {
+        return DeployOverrides.parse(file.word("name", null), file.all("port"));
     }
 
     private static String name(Call<String> file) {

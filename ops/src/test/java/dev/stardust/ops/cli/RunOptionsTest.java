@@ -72,6 +72,9 @@ class RunOptionsTest {
                 "nat:a:b",
                 "bridge:",
                 "bridge",
+                "cluster",
+                "cluster:",
+                "cluster:a,b",
                 "tap:x",
                 "nat:1:2:3",
                 "nat,",
@@ -80,7 +83,7 @@ class RunOptionsTest {
             })
     void anInvalidNetworkListsTheValidForms(String text) {
         CliException refused = assertThrows(CliException.class, () -> NetworkOption.parse(text));
-        assertTrue(refused.getMessage().contains("nat, nat:8080:80 or bridge:NAME"));
+        assertTrue(refused.getMessage().contains("nat, nat:8080:80, cluster:NAME or bridge:NAME"));
     }
 
     @Test

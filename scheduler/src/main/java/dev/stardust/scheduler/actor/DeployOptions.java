@@ -15,7 +15,7 @@ import java.util.TreeSet;
  * @param update the rolling update settings; null to change all VMs at once
  * @param revision the file to record in the deployment's history, or null
  * @param plan if not null, the deploy is refused unless its plan has this {@link DeploymentPlan#id}
- * @param scaled for a scale request, the file entries whose VMs are started or stopped, without changing any VM;
+ * @param scaled for a scale request, the file entries, with the deployment's prefix, whose VMs are started or stopped, without changing any VM;
  *     otherwise empty
  * @param resizes the disks whose size differs from the file's
  * @param live the VMs whose hosts can apply the change without a restart

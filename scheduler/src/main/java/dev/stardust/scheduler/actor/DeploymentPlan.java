@@ -152,6 +152,9 @@ public final class DeploymentPlan {
         if (wanted.stream().anyMatch(vm -> vm.ruled().gc() != null)) {
             picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
         }
+        if (options.revision() != null && options.revision().overrides() != null) {
+            picture.requireLevel(HostEntry.NETWORK_LEVEL);
+        }
         if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::hasPolicies)) {
             picture.requireUpgraded();
         }
@@ -199,7 +202,8 @@ public final class DeploymentPlan {
                 .collect(Collectors.joining());
         Revision file = options.revision();
         String asked = file == null ? "" : Json.write(Arrays.asList(file.packed(), file.prune(), file.freshDisks()));
-        return Sha256.of(deployment + told + asked).substring(0, ID_DIGITS);
+        String overrides = file == null ? "" : file.overridesOrNone().options();
+        return Sha256.of(deployment + told + asked + overrides).substring(0, ID_DIGITS);
     }
 
     private void requireKnown(Set<String> freshDisks) {
@@ -321,8 +325,7 @@ public final class DeploymentPlan {
         }
         Revision last = Revision.all(picture, deployment).get(previous);
         return last == null
-                || !Arrays.equals(last.packed(), file.packed())
-                || !last.counts().equals(file.counts())
+                || !last.describesSameVms(file)
                 || picture.find(Kind.ROLLOUTS, deployment)
                         .filter(rollout -> !rollout.active())
                         .isPresent()

@@ -404,7 +404,8 @@ final class Rollout {
                         Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
                         entry.note() + ", rolled back to " + entry.previous() + ": " + why,
                         good.prune(),
-                        Set.of())));
+                        Set.of(),
+                        good.overrides())));
         for (Step step : large ? List.<Step>of() : steps) {
             Change<Void> renumbered = renumber(now, step);
             when.addAll(renumbered.when());

@@ -1,7 +1,9 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.SpecException;
 import dev.stardust.vm.spec.VmSpec;
@@ -14,9 +16,11 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -36,6 +40,7 @@ import java.util.zip.GZIPOutputStream;
  * @param note the cause of the revision, as shown to the user
  * @param prune for a plan, whether it stops VMs that are no longer in the file
  * @param freshDisks for a plan, the VMs whose disks are reset to their images
+ * @param overrides the deploy's options that replace values of the file; null if it had none
  */
 public record Revision(
         String file,
@@ -44,7 +49,8 @@ public record Revision(
         String made,
         String note,
         boolean prune,
-        Set<String> freshDisks) {
+        Set<String> freshDisks,
+        @JsonInclude(JsonInclude.Include.NON_NULL) DeployOverrides overrides) {
     /** Keeps the base64 form below the size limit of a value in the cluster state. */
     private static final int MOST_PACKED_BYTES = 40 << 10;
 
@@ -53,6 +59,19 @@ public record Revision(
     public Revision {
         counts = new TreeMap<>(counts);
         freshDisks = new TreeSet<>(freshDisks);
+        overrides = DeployOverrides.NONE.equals(overrides) ? null : overrides;
+    }
+
+    /** A revision without overrides. */
+    public Revision(
+            String file,
+            byte[] packed,
+            Map<String, Integer> counts,
+            String made,
+            String note,
+            boolean prune,
+            Set<String> freshDisks) {
+        this(file, packed, counts, made, note, prune, freshDisks, null);
     }
 
     /** Creates a revision with the current time. */
@@ -92,7 +111,7 @@ public record Revision(
     /** Returns a test for the names of this revision's VMs. It accepts every name if the text is not kept or no longer valid. */
     public Predicate<String> vmNames() {
         try {
-            return DeploymentSpec.parse(file, text(), counts).vms().stream()
+            return DeploymentSpec.parse(file, text(), counts, overridesOrNone()).vms().stream()
                     .map(VmSpec::name)
                     .collect(Collectors.toSet())::contains;
         } catch (ClusterException | SpecException e) {
@@ -102,7 +121,24 @@ public record Revision(
 
     /** Returns a copy with another note. */
     public Revision noted(String other) {
-        return new Revision(file, packed, counts, made, other, prune, freshDisks);
+        return new Revision(file, packed, counts, made, other, prune, freshDisks, overrides);
+    }
+
+    /** Returns a copy with other overrides, which may be null. Internal: not part of the supported API. */
+    public Revision overriding(DeployOverrides other) {
+        return new Revision(file, packed, counts, made, note, prune, freshDisks, other);
+    }
+
+    /** Returns the overrides for parsing the file. Internal: not part of the supported API. */
+    public DeployOverrides overridesOrNone() {
+        return overrides == null ? DeployOverrides.NONE : overrides;
+    }
+
+    /** Whether both revisions have the same text, replica counts and overrides. Internal: not part of the supported API. */
+    public boolean describesSameVms(Revision other) {
+        return Arrays.equals(packed, other.packed)
+                && counts.equals(other.counts)
+                && Objects.equals(overrides, other.overrides);
     }
 
     /** Returns the name of a revision's entry in the cluster state. */

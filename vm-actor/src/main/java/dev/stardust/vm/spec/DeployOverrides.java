@@ -1,8 +1,16 @@
 package dev.stardust.vm.spec;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.network.PortForward;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The options of a deploy that replace values of its file.
@@ -13,7 +21,43 @@ import java.util.TreeMap;
 public record DeployOverrides(String name, Map<Integer, Integer> ports) {
     public static final DeployOverrides NONE = new DeployOverrides(null, null);
 
+    private static final Pattern MAPPING = Pattern.compile("([1-9][0-9]{0,4})=([1-9][0-9]{0,4})");
+
     public DeployOverrides {
         ports = ports == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(ports));
+    }
+
+    /**
+     * Parses the options of a deploy.
+     *
+     * @param ports mappings of the form {@code FILE_PORT=PORT}
+     * @throws ClusterException USAGE if a mapping is invalid, or maps a port twice
+     */
+    public static DeployOverrides parse(String name, List<String> ports) {
+        Map<Integer, Integer> parsed = new TreeMap<>();
+        for (String text : ports) {
+            Matcher form = MAPPING.matcher(text);
+            if (!form.matches()
+                    || Math.max(Integer.parseInt(form.group(1)), Integer.parseInt(form.group(2))) > PortForward.MAX) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "invalid --port '" + text.replaceAll("\\p{Cntrl}", "?")
+                                + "': expected the host port in the file and its replacement, from 1 to "
+                                + PortForward.MAX + ", like 8080=8081");
+            }
+            if (parsed.put(Integer.valueOf(form.group(1)), Integer.valueOf(form.group(2))) != null) {
+                throw new ClusterException(
+                        ErrorCode.USAGE, "--port maps port " + form.group(1) + " twice: remove one of the options");
+            }
+        }
+        return new DeployOverrides(name, parsed);
+    }
+
+    /** Returns the options as {@code deploy} takes them. */
+    public String options() {
+        return Stream.concat(
+                        Stream.ofNullable(name).map("--name "::concat),
+                        ports.entrySet().stream().map(port -> "--port " + port.getKey() + "=" + port.getValue()))
+                .collect(Collectors.joining(" "));
     }
 }

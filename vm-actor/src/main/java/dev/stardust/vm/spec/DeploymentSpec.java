@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.network.ClusterInterface;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -12,13 +13,21 @@ import java.util.TreeMap;
  *
  * @param vms in file order; at least one, with unique names
  * @param update the rolling update settings; null to change all VMs at once
+ * @param prefix the start of the names of its VMs, which the entries of the file omit; may be empty
  */
-public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
+public record DeploymentSpec(
+        String name, List<VmSpec> vms, Update update, @JsonInclude(JsonInclude.Include.NON_EMPTY) String prefix) {
     /** The maximum number of VMs in one deployment. */
     public static final int MAX_VMS = 10_000;
 
     public DeploymentSpec {
         vms = List.copyOf(vms);
+        prefix = prefix == null ? "" : prefix;
+    }
+
+    /** Creates a deployment without a prefix. */
+    public DeploymentSpec(String name, List<VmSpec> vms, Update update) {
+        this(name, vms, update, "");
     }
 
     /** Creates a deployment without rolling updates. */
@@ -103,6 +112,6 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
                     "cannot scale " + entry + ": no entry of that name has a 'count' field"
                             + EditDistance.hint(entry, counted));
         }
-        return new DeploymentSpec(name, vms, update);
+        return new DeploymentSpec(name, vms, update, file.prefix);
     }
 }

@@ -1,0 +1,168 @@
+package dev.stardust.ops.deployment;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.bundle.BundleException;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkClaims;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class CopyNetworksTest {
+    private static final ResolvedSpec WEB = saved(
+            "networks: [{type: cluster, name: n, mtu: 1300, limit: 5Mbit}], ports: [8080:80], aliases: [www], egress: ['443']");
+    private static final List<String> NONE = List.of();
+
+    private Picture picture = Picture.EMPTY;
+
+    private static ResolvedSpec saved(String fields) {
+        return ResolvedSpec.of(
+                DeploymentSpec.parse("f", "{name: shop, prefix: true, vms: [{name: web, " + fields + "}]}")
+                        .vms()
+                        .get(0),
+                Picture.EMPTY,
+                null);
+    }
+
+    private static SnapshotEntry snapshot(ResolvedSpec vm) {
+        return new SnapshotEntry(vm, "", null, null, 0, 0);
+    }
+
+    private List<ResolvedSpec.Nic> copy(ResolvedSpec vm, String name, String fields) {
+        JsonNode given = fields == null ? null : Json.read(fields.replace('\'', '"'), JsonNode.class);
+        return CopyNetworks.ofClone(picture, snapshot(vm), "s", name, given);
+    }
+
+    private ClusterInterface settings(ResolvedSpec vm, String fields) {
+        return copy(vm, "copy", fields).get(0).cluster();
+    }
+
+    private static ResolvedSpec bundled() throws BundleException {
+        return PackedVm.ofJson(PackedVm.of(WEB, "", true).json(), "b").vm();
+    }
+
+    @Test
+    void aPlainCopyKeepsTheNetworksAndEgressButTakesNoTraffic() {
+        List<ResolvedSpec.Nic> nics = copy(WEB, "copy", null);
+
+        assertEquals(
+                new ClusterInterface(List.of("shop-n"), NONE, "shop-", List.of(), List.of("443")),
+                nics.get(0).cluster());
+        assertEquals(snapshot(WEB).another("s", "copy").networks(), nics);
+    }
+
+    @Test
+    void portsAndAliasesAreAddedToTheOriginalsSettings() {
+        assertEquals(
+                new ClusterInterface(
+                        List.of("shop-n"), List.of("canary"), "shop-", PublishedPort.parse("8081:80"), List.of("443")),
+                settings(WEB, "{'networks': [{'ports': ['8081:80']}], 'aliases': ['canary']}"));
+    }
+
+    @Test
+    void anotherNetworkKeepsTheEgressRulesUnlessTheyAreReplaced() {
+        String other = "'networks': [{'type': 'cluster', 'name': 'test', 'limit': '9Mbit'}]";
+        ResolvedSpec.Nic nic = copy(WEB, "copy", "{" + other + "}").get(0);
+
+        assertEquals(new ClusterInterface(List.of("test"), NONE, "", List.of(), List.of("443")), nic.cluster());
+        assertEquals(List.of(1300, 9), List.of(nic.mtu(), nic.limitMbits()));
+        assertEquals(NONE, settings(WEB, "{" + other + ", 'egress': 'none'}").egress());
+    }
+
+    @Test
+    void furtherInterfacesAreKept() {
+        ResolvedSpec three =
+                saved("networks: [{type: cluster, name: n}, {type: nat, mtu: 1400}, {type: bridged, bridge: br0}]");
+
+        assertEquals(
+                List.of("cluster:shop-n", "nat", "bridge:br0"),
+                copy(three, "copy", "{'ports': ['1:1']}").stream()
+                        .map(ResolvedSpec.Nic::label)
+                        .toList());
+    }
+
+    @Test
+    void theKindOfAnInterfaceCannotChange() {
+        ResolvedSpec nat = saved("ports: [80:80]");
+        assertEquals(
+                "81:80",
+                copy(nat, "copy", "{'networks': [{'ports': ['81:80']}]}")
+                        .get(0)
+                        .ports()
+                        .get(0)
+                        .toString());
+
+        assertThrows(ClusterException.class, () -> settings(nat, "{'networks': [{'type': 'cluster', 'name': 'n'}]}"));
+        for (String fields : List.of(
+                "{'networks': [{'type': 'nat'}]}", "{'networks': 1}", "{'networks': [1]}", "{'name': 'x'}", "[]")) {
+            assertEquals(
+                    ErrorCode.USAGE,
+                    assertThrows(ClusterException.class, () -> settings(WEB, fields), fields)
+                            .code());
+        }
+    }
+
+    @Test
+    void aVmFromABundleGetsANetworkOfItsOwnName() throws BundleException {
+        ClusterInterface own = new ClusterInterface(List.of("copy"), NONE, "", List.of(), List.of("443"));
+
+        assertEquals(own, settings(bundled(), null));
+        assertEquals(
+                own, snapshot(bundled()).another("s", "copy").clusterInterface().orElseThrow());
+        assertEquals("-p 8080:80", PackedVm.of(WEB, "", true).wants().options());
+    }
+
+    @Test
+    void aBundlesNameDoesNotJoinAnExistingNetwork() throws BundleException {
+        VmEntry member = new VmEntry(WEB, "", "", null, null);
+        List<Op> ops =
+                new ArrayList<>(NetworkClaims.of(picture, List.of(member)).then());
+        ops.addAll(List.of(Kind.VMS.put(WEB.name(), member), Kind.PLACEMENTS.put(WEB.name(), new Placement("h", 1))));
+        picture = Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("t", List.of(), ops)).state());
+        ResolvedSpec bundled = bundled();
+
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, () -> copy(bundled, "shop-n", null))
+                        .code());
+        assertEquals(
+                List.of("shop-n"),
+                settings(bundled, "{'networks': [{'type': 'cluster', 'name': 'shop-n'}]}")
+                        .networks());
+    }
+
+    @Test
+    void anEditedBundleCannotNameNetworksAliasesOrPorts() throws BundleException {
+        ObjectNode bundle = (ObjectNode) Json.tree(PackedVm.of(WEB, "", true));
+        ArrayNode nics = bundle.withArray("/vm/networks");
+        nics.set(0, Json.tree(WEB.networks().get(0)));
+        assertEquals(bundled(), PackedVm.ofJson(bundle.toString(), "b").vm());
+
+        JsonNode nat = Json.tree(saved("ports: [80:80]").networks().get(0));
+        nics.add(nat);
+        assertThrows(BundleException.class, () -> PackedVm.ofJson(bundle.toString(), "b"), "NAT bypasses egress");
+        nics.insert(0, nat);
+        assertThrows(BundleException.class, () -> PackedVm.ofJson(bundle.toString(), "b"), "not the first interface");
+    }
+}

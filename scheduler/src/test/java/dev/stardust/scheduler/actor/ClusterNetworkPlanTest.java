@@ -1,0 +1,128 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RouterEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class ClusterNetworkPlanTest {
+    private static final String FILE =
+            "{name: shop, prefix: true, network: n, vms: [{name: web, memory: 32MiB, ports: [8080:80]}]}";
+
+    private RegistryState state = RegistryState.EMPTY;
+
+    private boolean apply(Change<?> change) {
+        long index = state.index() + 1;
+        RegistryState.Applied applied = state.apply(1, index, new Txn("t" + index, change.when(), change.then()));
+        state = applied.state();
+        return applied.result().applied();
+    }
+
+    private void write(Op... ops) {
+        apply(new Change<>(List.of(), List.of(ops), null));
+    }
+
+    private Picture picture() {
+        return Picture.of(state);
+    }
+
+    private void host(String name, int level, String networkProblem) {
+        HostEntry entry =
+                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2, true, level);
+        ObjectNode stored = ((ObjectNode) Json.tree(entry)).put("networkProblem", networkProblem);
+        write(Kind.HOSTS.put(name, Json.read(stored.toString(), HostEntry.class)), Kind.ALIVE.put(name, "boot"));
+    }
+
+    private DeploymentPlan plan(String file, String name, String... ports) {
+        DeployOverrides overrides = DeployOverrides.parse(name, List.of(ports));
+        DeploymentSpec spec = DeploymentSpec.parse("f", file, Map.of(), overrides);
+        Revision revision =
+                Revision.of("f", file, Map.of(), "", false, Set.of()).overriding(overrides);
+        return DeploymentPlan.of(
+                picture(),
+                spec.name(),
+                spec.vms().stream()
+                        .map(vm -> VmEntry.of(vm, ResolvedSpec.of(vm, Picture.EMPTY, null), spec.name(), ""))
+                        .toList(),
+                new DeployOptions(false, Set.of(), false, null, revision, null, Set.of()));
+    }
+
+    private void deploy(DeploymentPlan plan) {
+        assertTrue(apply(plan.change(plan.rollout("r" + state.index()))));
+    }
+
+    @Test
+    void aSecondCopyNeedsAnotherPortAndRemembersItsOptions() {
+        host("a", HostEntry.LEVEL, null);
+        deploy(plan(FILE, null));
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, () -> plan(FILE, "staging"))
+                        .code());
+
+        deploy(plan(FILE, "staging", "8080=8081"));
+
+        assertEquals(Set.of("shop-n", "staging-n"), picture().all(Kind.NETWORKS).keySet());
+        Revision stored = Revision.all(picture(), "staging").get(1);
+        assertEquals("--name staging --port 8080=8081", stored.overrides().options());
+        assertTrue(stored.vmNames().test("staging-web"));
+        assertFalse(stored.vmNames().test("shop-web"));
+        assertFalse(stored.describesSameVms(stored.overriding(null)));
+        assertFalse(
+                Kind.REVISIONS.write(stored.overriding(DeployOverrides.NONE)).contains("overrides"));
+    }
+
+    @Test
+    void overridesAreRefusedWhileAnOlderNodeCouldDropThem() {
+        String plain = "{name: shop, vms: [{name: web, memory: 32MiB}]}";
+        host("a", HostEntry.BACKUP_LEVEL, null);
+
+        assertEquals(1, plan(plain, null).changes().size());
+        assertEquals(
+                ErrorCode.REFUSED,
+                assertThrows(ClusterException.class, () -> plan(plain, "staging"))
+                        .code());
+    }
+
+    @Test
+    void hostsThatCannotJoinAreSkippedAndExplained() {
+        host("a", HostEntry.LEVEL, "the node does not run as root");
+        host("b", HostEntry.LEVEL, null);
+        write(Kind.ROUTERS.put("b", new RouterEntry(0, null, 0, 0, null, "the subnet overlaps a route", null)));
+        String refusal =
+                assertThrows(ClusterException.class, () -> plan(FILE, null)).getMessage();
+        assertTrue(refusal.contains("does not run as root"), refusal);
+
+        host("c", HostEntry.LEVEL, null);
+        deploy(plan(FILE, null));
+
+        assertEquals(
+                Map.of(
+                        "a", "cannot join the cluster network: the node does not run as root",
+                        "b", "cannot join the cluster network: the subnet overlaps a route"),
+                new Reasons(picture(), "shop-web").hosts());
+    }
+}
