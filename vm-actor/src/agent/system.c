@@ -135,19 +135,27 @@ static void connections(struct fields *fields) {
     }
 }
 
-/* Counts the connections to other machines that are being accepted, are established or still have data to send. */
-static uint64_t external_connections(const char *table) {
-    enum { ESTABLISHED = 1, SYN_RECEIVED = 3, FIN_WAIT_1 = 4 };
+/*
+ * Counts the connections to other machines that are being accepted, are established or still have data to send. With
+ * `accepted`, it counts only those to a listening port. The kernel lists the listening sockets first.
+ */
+static uint64_t external_connections(const char *table, bool accepted) {
+    enum { ESTABLISHED = 1, SYN_RECEIVED = 3, FIN_WAIT_1 = 4, CLOSE_WAIT = 8, LISTEN = 10 };
+    uint8_t listens[(UINT16_MAX + 1) / 8] = {0};
     FILE *in = fopen(table, "re");
     char line[LINE_BYTES];
     uint64_t count = 0;
     while (in != NULL && fgets(line, sizeof line, in) != NULL) {
         char local[33];
         char remote[33];
+        unsigned short port;
         unsigned int state;
-        if (sscanf(line, " %*u: %32[0-9A-F]:%*x %32[0-9A-F]:%*x %x", local, remote, &state) == 3) {
+        if (sscanf(line, " %*u: %32[0-9A-F]:%hx %32[0-9A-F]:%*x %x", local, &port, remote, &state) == 4) {
             bool loopback = strcmp(local, remote) == 0 || (strlen(remote) == 8 && strcmp(remote + 6, "7F") == 0);
-            count += !loopback && (state == ESTABLISHED || state == SYN_RECEIVED || state == FIN_WAIT_1);
+            bool open = state == ESTABLISHED || state == SYN_RECEIVED || state == FIN_WAIT_1;
+            listens[port / 8] |= (uint8_t)((state == LISTEN) << port % 8);
+            /* A client that has closed its half may still wait for the response. */
+            count += !loopback && (accepted ? (open || state == CLOSE_WAIT) && (listens[port / 8] >> port % 8 & 1) : open);
         }
     }
     if (in != NULL) {
@@ -167,7 +175,8 @@ static void metrics(uint32_t stream) {
     root(&fields);
     network(&fields);
     connections(&fields);
-    metric(&fields, "tcp_external_connections", external_connections("/proc/net/tcp") + external_connections("/proc/net/tcp6"));
+    metric(&fields, "tcp_external_connections", external_connections("/proc/net/tcp", false) + external_connections("/proc/net/tcp6", false));
+    metric(&fields, "tcp_accepted_connections", external_connections("/proc/net/tcp", true) + external_connections("/proc/net/tcp6", true));
     send_fields(F_DONE, stream, &fields);
 }
 

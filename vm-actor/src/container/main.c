@@ -53,6 +53,7 @@ static void parse(void) {
         } else {
             struct interface *interface = &container.interfaces[add(&container.interface_count)];
             interface->passt = strcmp(kind, "passt") == 0;
+            interface->veth = strcmp(kind, "veth") == 0;
             interface->backend = next();
             interface->mac = next();
             interface->mtu = atoi(next());
@@ -137,7 +138,11 @@ int main(int count, char **values) {
     if (init > 0) {
         int init_pidfd = watch(init);
         for (int i = 0; i < container.interface_count; i++) {
-            relays[relay_count++] = network_connect(&container.interfaces[i], i, init);
+            if (container.interfaces[i].veth) {
+                network_move(&container.interfaces[i], i, init);
+            } else {
+                relays[relay_count++] = network_connect(&container.interfaces[i], i, init);
+            }
         }
         write_all(setup[0], "", 1);
         dprintf(worker, "started %d\n", getpid());

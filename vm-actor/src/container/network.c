@@ -1,9 +1,10 @@
-/* Connects a container to the tap or the passt socket that the node has prepared, as it does for a VM. */
+/* Connects a container to the tap, the veth or the passt socket that the node has prepared, as it does for a VM. */
 #include "shim.h"
 
 #include <endian.h>
 #include <net/if.h>
 #include <linux/if_tun.h>
+#include <linux/rtnetlink.h>
 #include <netinet/ether.h>
 #include <pthread.h>
 #include <sched.h>
@@ -87,6 +88,35 @@ static int namespace_of(pid_t pid) {
 static void enter(int namespace) {
     must(setns(namespace, CLONE_NEWNET), "enter a network namespace");
     close(namespace);
+}
+
+void network_move(const struct interface *interface, int index, pid_t init) {
+    struct {
+        struct nlmsghdr header;
+        struct ifinfomsg link;
+        struct rtattr pid_attribute;
+        uint32_t pid;
+        struct rtattr name_attribute;
+        char name[IFNAMSIZ];
+    } request = {
+        .header = {.nlmsg_len = sizeof request, .nlmsg_type = RTM_SETLINK, .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK},
+        .link = {.ifi_index = if_nametoindex(interface->backend)},
+        .pid_attribute = {RTA_LENGTH(sizeof request.pid), IFLA_NET_NS_PID},
+        .pid = init,
+        .name_attribute = {RTA_LENGTH(IFNAMSIZ), IFLA_IFNAME},
+    };
+    struct {
+        struct nlmsghdr header;
+        struct nlmsgerr result;
+    } response;
+    must(request.link.ifi_index == 0 ? -1 : 0, "find the interface %s", interface->backend);
+    snprintf(request.name, IFNAMSIZ, "eth%d", index);
+    int kernel = must(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE), "create a netlink socket");
+    must(send(kernel, &request, sizeof request, 0), "send a netlink request");
+    must(recv(kernel, &response, sizeof response, 0), "receive a netlink response");
+    errno = -response.result.error;
+    must(errno == 0 ? 0 : -1, "move the interface %s into the container", interface->backend);
+    close(kernel);
 }
 
 pid_t network_connect(const struct interface *interface, int index, pid_t init) {

@@ -48,8 +48,8 @@ struct directory {
 };
 
 struct interface {
-    bool passt;
-    const char *backend; /* the name of a tap, or the path of a passt socket */
+    bool passt, veth;
+    const char *backend; /* the name of a tap or a veth, or the path of a passt socket */
     const char *mac;
     int mtu;
 };
@@ -114,6 +114,8 @@ int users_mapping(uid_t first);
 
 /* Creates an interface in the network namespace of `init`, and returns the process that relays its frames. */
 pid_t network_connect(const struct interface *interface, int index, pid_t init);
+/* Moves a veth into the container, which then needs no relay. */
+void network_move(const struct interface *interface, int index, pid_t init);
 
 /* --- control.c --- */
 

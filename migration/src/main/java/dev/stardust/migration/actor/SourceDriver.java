@@ -184,8 +184,9 @@ final class SourceDriver {
     }
 
     CompletionStage<WorkerResult> sendFinal(Attempt attempt) {
-        return copies.machine(attempt)
-                .request(MigrationOps.SEND_FINAL, Map.of(), LocalVms.LONG)
+        RemoteMachine machine = copies.machine(attempt);
+        return copies.withVolumes(moving -> moving.handsOver(attempt.vm(), attempt.target()))
+                .thenCompose(routed -> machine.request(MigrationOps.SEND_FINAL, Map.of(), LocalVms.LONG))
                 .thenApply(SourceDriver::round);
     }
 

@@ -30,6 +30,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.worker.HostMemory;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -164,6 +165,7 @@ public final class Member implements AutoCloseable {
         components.add(this::releaseLease);
         Components.await("joining the chunk ring", lease.joinRing());
 
+        vms.startClusterNetwork();
         keepers.startBeforeActors(registry, chunks(), data);
         NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
@@ -214,7 +216,7 @@ public final class Member implements AutoCloseable {
                 HostSystem.IS_LINUX ? null : HostSystem.HERE.name().toLowerCase(Locale.ROOT),
                 ContainerSupport.problem().orElse(null),
                 ContainerSupport.warning().orElse(null),
-                null);
+                ClusterNetwork.problem().orElse(null));
     }
 
     private void releaseLease() throws InterruptedException {

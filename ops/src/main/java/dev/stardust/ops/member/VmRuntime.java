@@ -31,6 +31,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.persistence.MemoryHost;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.qemu.Accelerator;
@@ -76,6 +77,7 @@ final class VmRuntime {
     private final ChunkBaseSaver saver;
     private final LeftMemories leftMemories;
     private final Replicas replicas;
+    private final ClusterNetwork clusterNetwork;
 
     /** @param probe the result of {@link #probeHypervisors} */
     VmRuntime(
@@ -117,6 +119,17 @@ final class VmRuntime {
                 components.add(new LazyMemories(ringTier, storage.firstReads(), workers, settings.lazyFromBytes()));
         vmHost = components.add(
                 new LocalVmHost(data, ringTier, storage.disks(), lazy, workers, network, hypervisors, boots, blocking));
+        clusterNetwork = components.add(new ClusterNetwork(
+                new ClusterNetwork.Host(
+                        hostId,
+                        member.identity().cluster(),
+                        settings.bind(),
+                        member.address().aeronPort() + 1,
+                        settings.mtu(),
+                        member.tlsStage().dialsTls()),
+                catalog,
+                vm -> network.relays().gate(vm).packetsWait()));
+        vmHost.services().enable(clusterNetwork);
         saver = new ChunkBaseSaver(data, storage.chunks(), vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
         leftMemories = components.add(new LeftMemories(data, member.registry(), catalog, vmHost));
@@ -156,6 +169,12 @@ final class VmRuntime {
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
         components.add(localDisks().deduplicate(member.catalog()));
+    }
+
+    /** Starts to follow the cluster state, once this node's view of it is current. */
+    void startClusterNetwork() throws IOException, InterruptedException {
+        Components.await("reading the cluster state", member.catalog().current());
+        clusterNetwork.start();
     }
 
     LocalDisks localDisks() {

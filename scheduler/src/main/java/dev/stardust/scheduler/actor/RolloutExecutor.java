@@ -250,18 +250,30 @@ final class RolloutExecutor {
             case START -> rollout.isResumed() ? new Run(step, false).attempt() : start(step, catalog.now());
             case BACK ->
                 sent.contains(step.vm())
-                        ? revertEntry(step).thenCompose(written -> new Run(step, true).attempt())
+                        ? drained(step)
+                                .thenCompose(idle -> revertEntry(step))
+                                .thenCompose(written -> new Run(step, true).attempt())
                         : revertEntry(step).thenCompose(written -> done(step));
-            case REMOVE -> act(step.vm(), step.place(), HostActor.Verb.REMOVE);
+            case REMOVE -> drained(step).thenCompose(idle -> act(step.vm(), step.place(), HostActor.Verb.REMOVE));
             case STOP ->
-                withPlacement(step, picture -> stop(step, picture.placed(step.vm())))
+                drained(step)
+                        .thenCompose(idle -> withPlacement(step, picture -> stop(step, picture.placed(step.vm()))))
                         .thenApply(reply -> reply.code() == ErrorCode.NOT_FOUND ? VmReply.done(step.vm()) : reply);
             case RUN_AS ->
                 step.change().kind() == VmChange.Kind.RESTART && rollout.isDeferred(step)
-                        ? withPlacement(step, picture -> applyEntry(step)
-                                .thenCompose(written -> new Run(step, false).attempt()))
+                        ? drained(step)
+                                .thenCompose(idle -> withPlacement(step, picture -> applyEntry(step)
+                                        .thenCompose(written -> new Run(step, false).attempt())))
                         : new Run(step, false).attempt();
         };
+    }
+
+    /** A live change interrupts no connection, and a VM that an earlier leader has reached may be updated already. */
+    private CompletionStage<?> drained(Step step) {
+        return step.change().live()
+                        || (rollout.wasReached(step) && rollout.failure().isEmpty())
+                ? CompletableFuture.completedStage(null)
+                : ReplicaDrain.before(step.vm(), rollout.update(), catalog.now(), hosts);
     }
 
     private CompletionStage<Void> applyEntry(Step step) {

@@ -18,7 +18,9 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 final class GuestTracker {
     /** An event about a guest. */
-    sealed interface Event extends HostActor.Command {}
+    sealed interface Event extends HostActor.Command {
+        String vm();
+    }
 
     /** Requests a graceful shutdown of a guest. */
     record ShutDownGuest(String vm, int life, ActorRef<VmCommand> actor) implements Event {}

@@ -205,6 +205,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final VolumeLocks volumes;
     private final GuestTracker guestTracker;
     private final Optional<IdleSleep> idle;
+    private final Optional<LocalVmHost> local;
     private final ReleaseGate gate;
     private final RequestRouter router;
 
@@ -225,7 +226,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         volumes = new VolumeLocks(host, bases);
         services = new VmContext.Services(host, guests, bases, volumes);
         guestTracker = new GuestTracker(guests, host, context.getSelf(), this::tell);
-        Optional<LocalVmHost> local = host instanceof LocalVmHost real ? Optional.of(real) : Optional.empty();
+        local = host instanceof LocalVmHost real ? Optional.of(real) : Optional.empty();
         idle = local.map(real -> new IdleSleep(context, real, guests, vms, guestTracker));
         local.ifPresent(real -> real.services().submitTo(context.getSelf()::tell));
         router = new RequestRouter(context, hostId, services, vms, machines, logs, consoles, guestTracker, idle);
@@ -265,7 +266,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(DeleteVolume.class, this::onDeleteVolume)
                 .onMessage(VolumeOrder.class, this::onVolumeOrder)
                 .onMessage(Describe.class, this::onDescribe)
-                .onMessage(GuestTracker.Event.class, m -> handled(() -> guestTracker.handle(m)))
+                .onMessage(GuestTracker.Event.class, this::onGuestEvent)
+                .onMessage(
+                        NetworkRequest.class,
+                        m -> handled(() -> local.ifPresent(
+                                real -> new NetworkRequestHandler(real.services().networks, guests).handle(m))))
                 .onMessage(SecretCheck.class, m -> handled(() -> m.respond(guests)))
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(TakeUp.class, this::onTakeUp)
@@ -435,8 +440,23 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         }
         if (!m.onlyOperation()) {
             guestTracker.onStateChange(m.view(), m.record());
+            statusChanged(m.view().name());
         }
         return this;
+    }
+
+    private Behavior<Command> onGuestEvent(GuestTracker.Event event) {
+        guestTracker.handle(event);
+        statusChanged(event.vm());
+        return this;
+    }
+
+    private void statusChanged(String name) {
+        HostedVm vm = vms.get(name);
+        if (vm != null) {
+            local.ifPresent(
+                    real -> real.hooks().statusChanged(vm.record().spec(), guestTracker.withGuestStatus(vm.view())));
+        }
     }
 
     private Behavior<Command> onVmEnded(VmEnded m) {

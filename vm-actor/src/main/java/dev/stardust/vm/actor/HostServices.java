@@ -7,6 +7,7 @@ import dev.stardust.vm.hotplug.ChangeJournal;
 import dev.stardust.vm.hotplug.HotplugHost;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.sleep.Hibernation;
 import dev.stardust.vm.sleep.SleepImage;
@@ -50,6 +51,7 @@ public final class HostServices implements SpareMachines.Host {
             new HardwareHook(this),
             new SleepHook(this),
             new NetworkHook(this),
+            new ClusterNetworkHook(this),
             new HostDirectoryHook(this),
             new DriverHook(this),
             new BootHook(this),
@@ -125,6 +127,11 @@ public final class HostServices implements SpareMachines.Host {
     /** Enables persistent memory. */
     public void enable(PersistentMemories service) {
         persistent = Optional.of(service);
+    }
+
+    /** Enables the cluster network. */
+    public void enable(ClusterNetwork service) {
+        networks.enable(service);
     }
 
     Path directory(String vm) {

@@ -7,7 +7,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Runs the hooks of migrating VMs on one host. Today only volumes need more than the VM's spec to move. */
+/** Runs the hooks of migrating VMs on one host. */
 public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
     private VmHook.Move move(VmRecord vm) {
         return new VmHook.Move(vm, self, catalog);
@@ -22,6 +22,11 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
     /** Creates the volumes of an incoming VM from the offer. */
     public CompletionStage<?> arrives(VmRecord vm, String offer) {
         return host.hooks().incoming(move(vm), offer);
+    }
+
+    /** Prepares for the pause of the last round. Internal: not part of the supported API. */
+    public CompletionStage<?> handsOver(String vm, String target) {
+        return host.hooks().handOver(vm, target);
     }
 
     /** Resumes volume replication for a VM that continues on this host, possibly with a later epoch. */

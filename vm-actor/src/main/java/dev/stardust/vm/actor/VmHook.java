@@ -70,6 +70,9 @@ interface VmHook {
         return "";
     }
 
+    /** Observes each change of a VM's state, readiness or health. Does not block. */
+    default void statusChanged(ResolvedSpec spec, VmView vm) {}
+
     // Suspend: in the order of the list.
 
     /** Wraps a pause, or a whole sleep. */
@@ -99,6 +102,11 @@ interface VmHook {
 
     /** Accepts the offer on the target, before its machine starts. */
     default CompletionStage<?> incoming(Move move, String offer) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /** Runs on the source just before it pauses the guest for the last round. {@code target} is the other host's id. */
+    default CompletionStage<?> handOver(String vm, String target) {
         return CompletableFuture.completedStage(null);
     }
 

@@ -96,6 +96,11 @@ final class VmHooks implements VmHook {
     }
 
     @Override
+    public void statusChanged(ResolvedSpec spec, VmView vm) {
+        forward.forEach(hook -> hook.statusChanged(spec, vm));
+    }
+
+    @Override
     public void suspend(Suspension suspension, Step next) throws IOException {
         nest(forward, (hook, rest) -> hook.suspend(suspension, rest), next);
     }
@@ -123,6 +128,11 @@ final class VmHooks implements VmHook {
     @Override
     public CompletionStage<?> incoming(Move move, String offer) {
         return chain(hook -> hook.incoming(move, offer));
+    }
+
+    @Override
+    public CompletionStage<?> handOver(String vm, String target) {
+        return chain(hook -> hook.handOver(vm, target));
     }
 
     @Override

@@ -14,7 +14,7 @@ public enum ContainerProfile implements DriverProfile {
 
     @Override
     public Set<Capability> capabilities() {
-        return EnumSet.of(Capability.PAUSE);
+        return EnumSet.of(Capability.PAUSE, Capability.TAKES_VETH);
     }
 
     @Override

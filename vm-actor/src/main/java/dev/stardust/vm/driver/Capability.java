@@ -23,6 +23,8 @@ public enum Capability {
     LISTED_BY_HOSTS,
     /** The driver provides NAT and published ports itself, so the host creates no interface for them. */
     USER_NETWORK,
+    /** A guest on the cluster network takes a veth as its interface, so it needs no tap. */
+    TAKES_VETH,
     /** Network interfaces can have a bandwidth limit. */
     NETWORK_LIMITS,
     /** Machines can have a vsock device, which then also carries the guest agent's connection. */

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -19,7 +20,7 @@ import java.util.Set;
  *
  * <p>DHCP is needed because distribution images expect it, and few kernels still read an address from the command line.
  */
-final class Dnsmasq {
+public final class Dnsmasq {
     private static final int SIGHUP = 1;
 
     private final Path folder;
@@ -31,7 +32,7 @@ final class Dnsmasq {
      *
      * @param folder the directory for its files, created on demand
      */
-    Dnsmasq(Path folder, String bridge, CommandRunner runner) {
+    public Dnsmasq(Path folder, String bridge, CommandRunner runner) {
         this.folder = folder;
         this.bridge = bridge;
         this.runner = runner;
@@ -79,8 +80,23 @@ final class Dnsmasq {
 
     /** Starts or reloads dnsmasq for these guests. */
     void serve(Subnet subnet, List<GuestNic> nics) {
-        writeHosts(hosts(nics));
-        List<String> command = command(folder, bridge, subnet);
+        serve(command(folder, bridge, subnet), hosts(nics));
+    }
+
+    /** Serves only DHCP, on all interfaces that match the pattern given as the bridge, including future ones. */
+    public void serveRouted(Subnet subnet, String hosts, List<String> options) {
+        List<String> command = new ArrayList<>(command(folder, bridge, subnet));
+        command.set(command.indexOf("--bind-interfaces"), "--port=0");
+        command.addAll(options);
+        serve(command, hosts);
+    }
+
+    public boolean isRunning() {
+        return running().isPresent();
+    }
+
+    private void serve(List<String> command, String hosts) {
+        writeHosts(hosts);
         Optional<ProcessHandle> running = running();
         if (running.isPresent() && PidFile.commandLine(running.get().pid()).equals(command)) {
             int pid = (int) running.get().pid();
@@ -109,7 +125,7 @@ final class Dnsmasq {
     }
 
     /** Stops dnsmasq if it is running, and removes its files. */
-    void stop() {
+    public void stop() {
         running().ifPresent(PidFile::end);
         try {
             for (String name : List.of("hosts.new", "hosts", "pid")) {

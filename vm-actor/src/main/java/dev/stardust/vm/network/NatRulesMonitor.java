@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
  * Runs {@code nft monitor} to detect when the node's nftables table is deleted, for example by {@code nft flush
  * ruleset}.
  */
-final class NatRulesMonitor implements AutoCloseable {
+public final class NatRulesMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NatRulesMonitor.class);
     private static final RetryPolicy RESTART = RetryPolicy.everyMs(5_000);
 
@@ -31,7 +31,7 @@ final class NatRulesMonitor implements AutoCloseable {
      * @param table the name of an IPv4 table
      * @param gone called when the table was or may have been deleted
      */
-    NatRulesMonitor(String table, Runnable gone) {
+    public NatRulesMonitor(String table, Runnable gone) {
         line = "delete table ip " + table;
         this.gone = gone;
         thread.setDaemon(true);

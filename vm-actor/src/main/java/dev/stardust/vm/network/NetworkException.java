@@ -9,11 +9,11 @@ import dev.stardust.vm.process.RunsIn;
 public final class NetworkException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    NetworkException(String message) {
+    public NetworkException(String message) {
         super(message);
     }
 
-    NetworkException(String message, Throwable cause) {
+    public NetworkException(String message, Throwable cause) {
         super(message, cause);
     }
 }

@@ -15,6 +15,7 @@ public final class PortGate {
 
     private final Runnable wake;
     private boolean closed;
+    private boolean packets;
     private int rejections;
     private int waiting;
     private int connections;
@@ -47,6 +48,12 @@ public final class PortGate {
         return !closed;
     }
 
+    /** Requests a wake for packets that the cluster network holds. They count as waiting until the gate opens or rejects. */
+    public synchronized void packetsWait() {
+        packets = closed;
+        wake.run();
+    }
+
     synchronized void leave() {
         connections--;
     }
@@ -57,6 +64,7 @@ public final class PortGate {
 
     public synchronized void open() {
         closed = false;
+        packets = false;
         notifyAll();
     }
 
@@ -64,11 +72,12 @@ public final class PortGate {
     public synchronized void reject() {
         rejections++;
         waiting = 0;
+        packets = false;
         notifyAll();
     }
 
     public synchronized boolean hasWaiting() {
-        return waiting > 0;
+        return waiting > 0 || packets;
     }
 
     /** Returns the number of connections that have passed and are still open. */

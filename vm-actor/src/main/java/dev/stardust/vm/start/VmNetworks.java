@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.memory.ProcessMemory;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
@@ -7,15 +8,19 @@ import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.network.BusyPorts;
+import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Creates the network interfaces that a VM's spec requests, and reports the addresses that they were given.
@@ -24,12 +29,27 @@ import java.util.stream.Collectors;
  */
 public final class VmNetworks {
     private final HostNetwork network;
+    private final BlockingTasks waiting = new BlockingTasks(Background.shared().executor("cluster-network"));
+    private volatile Optional<ClusterNetwork> cluster = Optional.empty();
 
     public VmNetworks(HostNetwork network) {
         this.network = network;
     }
 
-    /** Creates the host's side of an interface, unless the driver provides it. */
+    public void enable(ClusterNetwork service) {
+        cluster = Optional.of(service);
+    }
+
+    public Optional<ClusterNetwork> cluster() {
+        return cluster;
+    }
+
+    /** Runs the calls to the cluster network, which wait for each other and must not fill the node's I/O threads. */
+    public BlockingTasks waiting() {
+        return waiting;
+    }
+
+    /** Creates the host's side of an interface, unless the driver or the cluster network provides it. */
     public void attach(ResolvedSpec spec, int index, DriverProfile driver, BusyPorts busy) throws IOException {
         ResolvedSpec.Nic nic = spec.networks().get(index);
         if (nic.limitMbits() != 0 && !driver.has(Capability.NETWORK_LIMITS)) {
@@ -37,7 +57,7 @@ public final class VmNetworks {
                     "VM " + spec.name()
                             + " has a network bandwidth limit, which QEMU does not support. Remove the limit, or run the VM on KVM");
         }
-        if (!isUserNetwork(nic, driver)) {
+        if (nic.cluster() == null && !isUserNetwork(nic, driver)) {
             network.attach(spec.name(), index, nic.wanted(), nic.address(), busy);
         }
     }
@@ -48,7 +68,7 @@ public final class VmNetworks {
     }
 
     private static boolean isUserNetwork(ResolvedSpec.Nic nic, DriverProfile driver) {
-        return nic.bridge() == null && driver.has(Capability.USER_NETWORK);
+        return nic.usesNat() && driver.has(Capability.USER_NETWORK);
     }
 
     /** Returns the interfaces for a worker, after {@link #attach}. */
@@ -66,16 +86,23 @@ public final class VmNetworks {
                                         network.relays().inner(spec.name(), nic.ports()))
                                 .onSubnet(GuestAddresses.userSubnet(spec, i)));
             } else {
-                GuestNic made = find(spec.name(), i);
+                GuestNic made = find(spec, i, driver);
                 nics.set(i, new Nic(made.tap(), made.socket(), made.mac(), made.mtu(), nic.limitMbits()));
             }
         }
         return nics;
     }
 
-    private GuestNic find(String vm, int index) {
-        return network.nics().stream()
-                .filter(nic -> nic.vm().equals(vm) && nic.index() == index)
+    private Stream<GuestNic> nics(String vm, int clusterMtu, boolean tap) {
+        return Stream.concat(
+                cluster.flatMap(service -> service.nic(vm, clusterMtu, tap)).stream(),
+                network.nics().stream().filter(nic -> nic.vm().equals(vm)));
+    }
+
+    private GuestNic find(ResolvedSpec spec, int index, DriverProfile driver) {
+        String vm = spec.name();
+        return nics(vm, spec.networks().get(index).mtu(), !driver.has(Capability.TAKES_VETH))
+                .filter(nic -> nic.index() == index)
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException(
                         "the host has lost interface " + Shape.network(index) + " of VM " + vm + ": restart the VM"));
@@ -85,7 +112,7 @@ public final class VmNetworks {
     public String address(ResolvedSpec spec, int index, DriverProfile driver) {
         return isUserNetwork(spec.networks().get(index), driver)
                 ? GuestAddresses.userAddress(spec, index)
-                : address(find(spec.name(), index));
+                : address(find(spec, index, driver));
     }
 
     private static String address(GuestNic nic) {
@@ -94,8 +121,7 @@ public final class VmNetworks {
 
     /** Returns the interfaces that the host has created for a VM. */
     public GuestAddresses of(String vm) {
-        List<GuestNic> nics = network.nics().stream()
-                .filter(nic -> nic.vm().equals(vm))
+        List<GuestNic> nics = nics(vm, ClusterInterface.DEFAULT_MTU, true)
                 .sorted(Comparator.comparing(GuestNic::index))
                 .toList();
         return nics.isEmpty()

@@ -347,6 +347,7 @@ final class GuestAgentTest {
                 "uptime_ms",
                 "cpu_busy_ms",
                 "tcp_external_connections",
+                "tcp_accepted_connections",
                 "cpus",
                 "disk_total_bytes",
                 "disk_free_bytes",

@@ -43,7 +43,7 @@ final class ShimCommand {
         for (int index : plan.spec().attachedNetworks()) {
             Nic nic = plan.machine().devices().nics().get(index);
             command.add(
-                    nic.tap() == null ? "passt" : "tap",
+                    plan.spec().networks().get(index).cluster() != null ? "veth" : nic.tap() == null ? "passt" : "tap",
                     nic.tap() == null ? nic.socket() : nic.tap(),
                     nic.mac(),
                     nic.mtu());

@@ -54,6 +54,15 @@ public final class FirewallCheck {
         return ofBridge(bridge, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES));
     }
 
+    /** Checks the traffic that the host forwards to and from the router of the cluster network. */
+    public static String ofForwarding(String uplink, Function<List<String>, String> output) {
+        Map<String, Packet> packets = new LinkedHashMap<>();
+        packets.put("outgoing traffic from guests", Packet.outward(uplink));
+        packets.put("traffic to published ports", Packet.inward(uplink));
+        return describe(
+                new FirewallCheck(uplink, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES)).check(packets));
+    }
+
     /** Checks the traffic from other hosts to a node's three TCP ports and its UDP port on a network interface. */
     public static Optional<Problem> ofNode(String device, int portBase, Function<List<String>, String> output) {
         Map<String, Packet> packets = new LinkedHashMap<>();

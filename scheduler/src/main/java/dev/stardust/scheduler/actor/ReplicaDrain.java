@@ -1,0 +1,52 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.NetworkRequest;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.Update;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Takes a replica on the cluster network out of service before a rolling update stops it. */
+final class ReplicaDrain {
+    private static final Duration RESPONSE_TIME = Duration.ofSeconds(15);
+
+    private ReplicaDrain() {}
+
+    /**
+     * Completes when the VM's clients have disconnected or its time is up. Never fails, because the request that follows
+     * reports a host that does not respond.
+     *
+     * @param update null if the deploy changes all VMs at once
+     */
+    static CompletionStage<?> before(String vm, Update update, Picture picture, HostDesk hosts) {
+        NetworkMember member =
+                update == null ? null : NetworkMember.find(picture, vm).orElse(null);
+        if (member == null || update.drainLimitS() == 0 || !hasSubstitute(member, picture)) {
+            return CompletableFuture.completedStage(null);
+        }
+        return hosts.<NetworkRequest.Response>ask(
+                        member.host(),
+                        RESPONSE_TIME.plusSeconds(update.drainLimitS()),
+                        "draining VM " + vm,
+                        replyTo -> new NetworkRequest(NetworkRequest.Verb.DRAIN, vm, update.drainLimitS(), replyTo))
+                .exceptionally(failure -> null);
+    }
+
+    /** Draining the only VM of a service would only make its outage longer. */
+    static boolean hasSubstitute(NetworkMember member, Picture picture) {
+        ClusterInterface own = member.settings();
+        return member.service() == NetworkMember.Service.IN
+                && NetworkMember.all(picture).stream()
+                        .filter(other ->
+                                !other.vm().equals(member.vm()) && other.service() != NetworkMember.Service.OUT)
+                        .map(NetworkMember::settings)
+                        .anyMatch(other -> !Collections.disjoint(other.ports(), own.ports())
+                                || (!Collections.disjoint(other.networks(), own.networks())
+                                        && !Collections.disjoint(other.names(), own.names())));
+    }
+}

@@ -1,0 +1,266 @@
+package dev.stardust.vm.overlay;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.ClusterSubnet;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkClaims;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RouterEntry;
+import dev.stardust.vm.network.NatRulesMonitor;
+import dev.stardust.vm.network.NetworkException;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.network.PublishedPort;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the router follow the cluster state and this host's VMs, and keeps the host's entry in the cluster state current.
+ * Confined by the lock of {@link ClusterNetwork}, apart from the fields that say otherwise. Methods block.
+ */
+final class Reconciler {
+    private static final Logger LOG = LoggerFactory.getLogger(Reconciler.class);
+    private static final long FIREWALL_INTERVAL_NS = TimeUnit.SECONDS.toNanos(30);
+
+    /** The address of each VM that has a port. Thread-safe. */
+    final Map<String, Integer> attached = new ConcurrentHashMap<>();
+
+    /** The addresses whose packets wait. Thread-safe. */
+    final Set<Integer> held = ConcurrentHashMap.newKeySet();
+
+    final Map<Integer, String> handedTo = new HashMap<>();
+
+    /** Why published ports cannot be opened here, by {@link PublishedPort#key}. */
+    volatile Map<String, String> busyPorts = Map.of();
+
+    /** What the host's firewall blocks, or empty. */
+    volatile String firewallProblem = "";
+
+    /** Why this host cannot carry traffic, or null. */
+    volatile String problem;
+
+    private final ClusterNetwork.Host host;
+    private final Catalog catalog;
+    private final Runnable rulesDeleted;
+    private final PortReservations reservations = new PortReservations();
+    private volatile Router router;
+    private NatRulesMonitor monitor;
+    private CompletableFuture<?> publishing = CompletableFuture.completedFuture(null);
+    private RouterPlan applied;
+    private Set<String> living;
+    private Long firewallCheckedNs;
+    private String address;
+    private int mtu;
+
+    /** @param rulesDeleted called when the node's table may have been deleted from the host */
+    Reconciler(ClusterNetwork.Host host, Catalog catalog, Runnable rulesDeleted) {
+        this.host = host;
+        this.catalog = catalog;
+        this.rulesDeleted = rulesDeleted;
+        router = new Router(RouterNames.of(host.id()), host.cluster());
+    }
+
+    Router router() {
+        return router;
+    }
+
+    /** Returns the plan that the router follows; null if there is no router. */
+    RouterPlan applied() {
+        return applied;
+    }
+
+    /**
+     * Applies the current state. A failure is recorded in {@link #problem}, so that the scheduler avoids this host.
+     *
+     * @param thorough whether to also retry what has failed, and to repair what other programs may have changed
+     */
+    void reconcile(boolean thorough) {
+        if (catalog.now().find(Kind.ROUTERS, host.id()).isEmpty()) {
+            var unused = publish(null).join(); // The router's addresses follow from its slot.
+        }
+        String before = problem;
+        String publicKey = null;
+        try {
+            resolveAddress();
+            Picture picture = catalog.now();
+            String tunnelProblem = thorough ? null : before;
+            try {
+                publicKey = encrypts(picture) ? router.tunnel.publicKey() : null;
+            } catch (NetworkException e) {
+                tunnelProblem = e.getMessage();
+            }
+            problem = apply(picture, publicKey, tunnelProblem, thorough);
+        } catch (IOException | NetworkException e) {
+            problem = e.getMessage();
+            applied = null;
+            router.forget();
+        }
+        if (problem != null && !problem.equals(before)) {
+            LOG.warn("this host cannot join the cluster network: {}", problem);
+        }
+        RouterEntry stored = catalog.now().all(Kind.ROUTERS).get(host.id());
+        if (publishing.isDone() && (stored == null || !stored.equals(entry(stored.slot(), publicKey, problem)))) {
+            publishing = publish(publicKey).exceptionally(failure -> {
+                LOG.debug("cannot update this host's router entry, will retry: {}", Causes.text(failure));
+                return null;
+            });
+        }
+    }
+
+    /** Returns the problem of the tunnel, without which VMs on this host can still reach each other. */
+    private String apply(Picture picture, String publicKey, String knownProblem, boolean thorough) throws IOException {
+        String tunnelProblem = knownProblem;
+        RouterPlan plan = plan(picture, publicKey, tunnelProblem);
+        if (!thorough && plan.equals(applied) && picture.living().equals(living)) {
+            return tunnelProblem;
+        }
+        if (router.create(plan) && !attached.isEmpty()) {
+            attached.clear();
+            plan = plan(picture, publicKey, tunnelProblem);
+        }
+        try {
+            router.applyTunnel(plan);
+        } catch (NetworkException e) {
+            tunnelProblem = e.getMessage();
+            plan = plan(picture, publicKey, tunnelProblem);
+        }
+        reservePorts(plan);
+        Uplink.enableForwarding();
+        if (firewallCheckedNs == null || (thorough && System.nanoTime() - firewallCheckedNs > FIREWALL_INTERVAL_NS)) {
+            firewallProblem = router.uplink.passFirewall();
+            firewallCheckedNs = System.nanoTime();
+        }
+        router.apply(plan, reservations.held(), picture.living());
+        if (monitor == null) {
+            monitor = new NatRulesMonitor(router.names.hostTable(), rulesDeleted);
+        }
+        applied = plan;
+        living = picture.living();
+        return tunnelProblem;
+    }
+
+    /** Installs the host's rules again if they are gone, for example after {@code nft flush ruleset}. */
+    void restoreHostRules() {
+        if (applied != null
+                && !Links.attempt(() -> Links.HOST.run("nft", "list", "table", "ip", router.names.hostTable()))) {
+            router.uplink.forget();
+            firewallCheckedNs = null;
+            reconcile(true);
+        }
+    }
+
+    /** A single host has no tunnel, and so needs no WireGuard. */
+    private boolean encrypts(Picture picture) {
+        return host.hasTls() && picture.hosts().size() > 1 && ClusterSetting.NETWORK_ENCRYPTION.isOn(picture);
+    }
+
+    private void resolveAddress() throws IOException {
+        if (address == null) {
+            InetAddress own = InetAddress.getByName(host.address());
+            if (!(own instanceof Inet4Address)) {
+                throw new IOException(
+                        "its address " + host.address() + " is not IPv4. Bind the node to an IPv4 address");
+            }
+            NetworkInterface device = NetworkInterface.getByInetAddress(own);
+            mtu = device == null ? host.mtu() : Math.min(host.mtu(), device.getMTU());
+            address = own.getHostAddress();
+        }
+    }
+
+    private RouterEntry entry(int slot, String publicKey, String why) {
+        return new RouterEntry(slot, address, host.port(), mtu, publicKey, why, List.copyOf(busyPorts.keySet()));
+    }
+
+    /** An entry without an address only claims a slot. */
+    private CompletableFuture<?> publish(String publicKey) {
+        RouterEntry now = entry(0, publicKey, problem);
+        boolean first = catalog.now().find(Kind.ROUTERS, host.id()).isEmpty();
+        return catalog.change(
+                        "joining the cluster network",
+                        picture -> NetworkClaims.router(
+                                picture,
+                                host.id(),
+                                slot -> new RouterEntry(
+                                        slot,
+                                        first ? null : now.address(),
+                                        now.port(),
+                                        now.mtu(),
+                                        publicKey,
+                                        now.problem(),
+                                        now.busyPorts())))
+                .thenCompose(written -> catalog.current())
+                .toCompletableFuture();
+    }
+
+    private RouterPlan plan(Picture picture, String publicKey, String why) {
+        Map<String, RouterEntry> routers = new TreeMap<>(picture.all(Kind.ROUTERS));
+        RouterEntry stored = routers.get(host.id());
+        if (stored == null) {
+            throw new NetworkException("the cluster's subnet has just changed. Try again");
+        }
+        routers.keySet().retainAll(picture.hosts().keySet());
+        routers.values().removeIf(peer -> peer.address() == null);
+        routers.put(host.id(), entry(stored.slot(), publicKey, why));
+        List<NetworkMember> members = NetworkMember.all(picture);
+        Set<Integer> ports = new HashSet<>();
+        Set<Integer> placedHere = new HashSet<>();
+        for (NetworkMember member : members) {
+            if (Objects.equals(attached.get(member.vm()), member.address())) {
+                ports.add(member.address());
+            }
+            if (member.host().equals(host.id())) {
+                placedHere.add(member.address());
+            }
+        }
+        handedTo.keySet().removeIf(moved -> !ports.contains(moved) && !placedHere.contains(moved));
+        return new RouterPlan(
+                ClusterSubnet.of(picture), host.id(), routers, members, ports, Set.copyOf(held), Map.copyOf(handedTo));
+    }
+
+    private void reservePorts(RouterPlan plan) {
+        Set<PortForward> wanted = plan.published().values().stream()
+                .flatMap(List::stream)
+                .map(backend -> PortReservations.listener(backend.port().port()))
+                .collect(Collectors.toSet());
+        Map<String, String> busy = new TreeMap<>();
+        reservations.hold(wanted).forEach((port, why) -> busy.put(PublishedPort.key(port), why));
+        busyPorts = busy;
+    }
+
+    /** Releases what this process holds. The router keeps working. */
+    void release() {
+        reservations.hold(List.of());
+        if (monitor != null) {
+            monitor.close();
+            monitor = null;
+        }
+    }
+
+    void removeRouter() throws IOException {
+        release();
+        router.services.stopStarting();
+        Router.remove(router.names);
+        router = new Router(router.names, host.cluster());
+        attached.clear();
+        held.clear();
+        applied = null;
+        firewallCheckedNs = null;
+    }
+}

@@ -1,0 +1,202 @@
+package dev.stardust.vm.overlay;
+
+import static dev.stardust.vm.network.Subnet.text;
+
+import dev.stardust.vm.catalog.RouterEntry;
+import dev.stardust.vm.network.NetworkException;
+import dev.stardust.vm.network.NetworkNamespace;
+import dev.stardust.vm.qemu.Programs;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The router's VXLAN device, optionally inside WireGuard. WireGuard alone would drop the packets that a VM's former host
+ * forwards. The outer device is created on the host and moved into the router, so its UDP socket stays on the host.
+ */
+final class Tunnel {
+    /** The port of VXLAN inside WireGuard. */
+    static final int INNER_PORT = 4789;
+
+    private static final int VNI = 21_316;
+    private static final int VXLAN_BYTES = 50;
+    private static final int WIREGUARD_BYTES = 80;
+    private static final String OPT_OUT =
+            "or send the traffic unencrypted with 'stardust cluster set network-encryption off'";
+
+    private final RouterNames names;
+    private final NetworkNamespace router;
+    private String publicKey;
+
+    /** The alias of the existing device; null if it is unknown. */
+    private String shape;
+
+    private Map<String, RouterEntry> peers;
+
+    Tunnel(RouterNames names) {
+        this.names = names;
+        router = names.namespace();
+    }
+
+    /** Returns the bytes that the tunnel adds to each packet. */
+    static int overhead(boolean encrypted) {
+        return VXLAN_BYTES + (encrypted ? WIREGUARD_BYTES : 0);
+    }
+
+    /** Returns this host's WireGuard key. A new one is generated after each reboot, so none is stored on disk. */
+    String publicKey() {
+        if (publicKey == null) {
+            if (Programs.find("wg").isEmpty()) {
+                throw new NetworkException(
+                        "encrypting its traffic needs the package wireguard-tools. Install it, " + OPT_OUT);
+            }
+            publicKey = Links.HOST.run(List.of("wg", "pubkey"), privateKey()).strip();
+        }
+        return publicKey;
+    }
+
+    private String privateKey() {
+        Path file = names.directory().resolve("wireguard.key");
+        try {
+            if (!Files.exists(file)) {
+                Path fresh = Files.createTempFile(
+                        Files.createDirectories(names.directory()),
+                        "key",
+                        null,
+                        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+                Files.move(Files.writeString(fresh, Links.HOST.run("wg", "genkey")), file);
+            }
+            return Files.readString(file).strip();
+        } catch (IOException e) {
+            throw new NetworkException("cannot store the WireGuard key in " + file + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Makes the next {@link #apply} look at the kernel's state. */
+    void forget() {
+        shape = null;
+        peers = null;
+    }
+
+    /** Returns whether the device was replaced or removed, which has deleted its routes. */
+    boolean apply(RouterPlan plan) {
+        RouterEntry own = plan.own();
+        String wanted = plan.routers().size() == 1 || own.problem() != null
+                ? ""
+                : own.address() + ":" + own.port() + "," + (plan.isEncrypted() ? own.publicKey() : "plain");
+        if (shape == null) {
+            Map<String, String> links = Links.aliases(router);
+            boolean lostWireGuard = plan.isEncrypted() && !links.containsKey(names.wireGuard());
+            shape = links.containsKey(RouterNames.TUNNEL) && lostWireGuard
+                    ? "broken"
+                    : links.getOrDefault(RouterNames.TUNNEL, "");
+        }
+        boolean replaced = !wanted.equals(shape);
+        if (replaced) {
+            forget();
+            remove(names);
+            if (!wanted.isEmpty()) {
+                create(plan, wanted);
+            }
+            shape = wanted;
+        }
+        if (!wanted.isEmpty() && !plan.routers().equals(peers)) {
+            connect(plan);
+            peers = plan.routers();
+        }
+        return replaced;
+    }
+
+    /** wireguard-go exits when its device is deleted. */
+    static void remove(RouterNames names) {
+        Links.remove(names.namespace(), List.of("link del " + RouterNames.TUNNEL, "link del " + names.wireGuard()));
+    }
+
+    private void create(RouterPlan plan, String alias) {
+        RouterEntry own = plan.own();
+        String device = "link add " + RouterNames.TUNNEL + " address " + RouterNames.mac(plan.ownAddress());
+        String vxlan = " type vxlan id " + VNI + " nolearning local ";
+        if (plan.isEncrypted()) {
+            String inner = text(plan.subnet().wireGuard(own.slot()));
+            createWireGuard(own);
+            Links.ip(
+                    router,
+                    "address add " + inner + "/32 dev " + names.wireGuard(),
+                    device + vxlan + inner + " dstport " + INNER_PORT);
+        } else {
+            Links.ip(Links.HOST, device + " netns " + router.name() + vxlan + own.address() + " dstport " + own.port());
+        }
+        try {
+            if (plan.isEncrypted()) {
+                configureWireGuard(plan);
+                Links.ip(router, "link set " + names.wireGuard() + " up");
+            }
+            Links.ip(
+                    router,
+                    "address add " + text(plan.ownAddress()) + "/32 dev " + RouterNames.TUNNEL,
+                    "link set " + RouterNames.TUNNEL + " up",
+                    "link set " + RouterNames.TUNNEL + " alias " + alias);
+        } catch (NetworkException e) {
+            throw new NetworkException(
+                    "cannot open the tunnel on UDP port " + own.port()
+                            + ". If another program uses the port, stop it or choose another --port-base: "
+                            + e.getMessage(),
+                    e);
+        }
+    }
+
+    private void createWireGuard(RouterEntry own) {
+        String name = names.wireGuard();
+        if (Links.attempt(
+                () -> Links.ip(Links.HOST, "link add " + name + " netns " + router.name() + " type wireguard"))) {
+            return;
+        }
+        if (Programs.find("wireguard-go").isEmpty()) {
+            throw new NetworkException("its kernel lacks WireGuard. Install the package wireguard-go, " + OPT_OUT);
+        }
+        Links.remove(Links.HOST, List.of("link del " + name));
+        // It exits if the socket of its predecessor disappears after it has started.
+        Router.await(() -> !Files.exists(Path.of("/run/wireguard", name + ".sock")), 2);
+        Links.HOST.run("setsid", "wireguard-go", name);
+        // wireguard-go can read the MTU only while the device is in its own namespace.
+        Links.ip(Links.HOST, "link set " + name + " mtu " + (own.mtu() - WIREGUARD_BYTES));
+        Links.HOST.run("wg", "show", name, "listen-port");
+        Links.ip(Links.HOST, "link set " + name + " netns " + router.name());
+    }
+
+    private void configureWireGuard(RouterPlan plan) {
+        StringBuilder config = new StringBuilder("[Interface]\nPrivateKey=" + privateKey() + "\nListenPort="
+                + plan.own().port() + "\n");
+        plan.peers()
+                .values()
+                .forEach(peer -> config.append(
+                        "[Peer]\nPublicKey=" + peer.publicKey() + "\nEndpoint=" + peer.address() + ":" + peer.port()
+                                + "\nAllowedIPs=" + text(plan.subnet().wireGuard(peer.slot())) + "/32\n"));
+        router.run(List.of("wg", "syncconf", names.wireGuard(), "/dev/stdin"), config.toString());
+    }
+
+    private void connect(RouterPlan plan) {
+        List<String> links = new ArrayList<>();
+        List<String> destinations = new ArrayList<>();
+        if (plan.isEncrypted()) {
+            configureWireGuard(plan);
+            links.add("link set " + names.wireGuard() + " mtu " + (plan.pathMtu() - WIREGUARD_BYTES));
+        }
+        links.add("link set " + RouterNames.TUNNEL + " mtu " + (plan.pathMtu() - overhead(plan.isEncrypted())));
+        for (RouterEntry peer : plan.peers().values()) {
+            String inner = text(plan.subnet().wireGuard(peer.slot()));
+            if (plan.isEncrypted()) {
+                links.add("route replace " + inner + " dev " + names.wireGuard());
+            }
+            destinations.add("fdb replace " + RouterNames.mac(plan.subnet().router(peer.slot())) + " dev "
+                    + RouterNames.TUNNEL + " dst "
+                    + (plan.isEncrypted() ? inner : peer.address() + " port " + peer.port()) + " self permanent");
+        }
+        Links.batch(router, "ip", links);
+        Links.batch(router, "bridge", destinations);
+    }
+}
