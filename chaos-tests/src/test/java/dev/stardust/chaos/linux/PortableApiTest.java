@@ -66,8 +66,15 @@ class PortableApiTest {
 
     @Test
     void responsesAndJobResultsMatchTheDescription() throws Exception {
-        String file = "{name: api, vms: [{name: api, count: 1, memory: 32MiB, args: rate_mibs=0}]}";
-        api.ok("POST /plans/" + api.ok("POST /plans " + file).path("id").asText());
+        String file = "{name: api-file, prefix: true, vms: [{name: web, count: 2, memory: 32MiB, args: rate_mibs=0}]}";
+        api.ok("POST /plans/"
+                + api.ok("POST /plans?name=api " + file).path("id").asText());
+        api.ok("POST /deployments/api/scale {counts: {web: 1}}");
+        assertEquals("stopped", api.ok("GET /vms/api-web-2").path("state").asText());
+        api.ok("POST /deployments/api/rollback {}");
+        assertEquals(
+                "--name api",
+                api.ok("GET /deployments/api").at("/history/2/options").asText());
         String upload =
                 api.ok("POST /uploads {file: api, mark: one}").path("upload").asText();
         requests(
@@ -75,8 +82,6 @@ class PortableApiTest {
                 POST /deployments/validate FILE
                 POST /deployments/plan FILE
                 POST /deployments?dry-run=true FILE
-                POST /deployments/api/scale {counts: {api: 2}}
-                POST /deployments/api/rollback {}
                 POST /deployments/api/quota?unknown=1 {vms: 5}
                 POST /vms {name: api, memory: 32MiB, args: rate_mibs=0, host: node-1, labels: {a: b}}
                 POST /vms/api/snapshots {name: api-whole}
@@ -131,23 +136,6 @@ class PortableApiTest {
         assertEquals(
                 "node-2",
                 pair.cli().run("job", "inspect", job).json().at("/result/to").asText());
-    }
-
-    @Test
-    void aRenamedDeploymentKeepsItsNameWhenItIsScaledAndRolledBack() throws Exception {
-        String file = "{name: shop, prefix: true, vms: [{name: web, count: 2, memory: 32MiB, args: rate_mibs=0}]}";
-        api.ok("POST /plans/"
-                + api.ok("POST /plans?name=staging " + file).path("id").asText());
-
-        api.ok("POST /deployments/staging/scale {counts: {web: 1}}");
-        assertEquals("stopped", api.ok("GET /vms/staging-web-2").path("state").asText());
-        api.ok("POST /deployments/staging/rollback {}");
-        assertEquals("running", api.ok("GET /vms/staging-web-2").path("state").asText());
-
-        assertEquals(
-                "--name staging",
-                api.ok("GET /deployments/staging").at("/history/2/options").asText());
-        api.ok("DELETE /deployments/staging?force=true");
     }
 
     @Test

@@ -68,6 +68,7 @@ class BucketBackupTest {
             }
             old.startReader("replaced", "kept");
             old.out("kill replaced");
+            old.out("cluster set network-subnet 10.9.0.0/24");
             old.out("cluster backup --to " + url);
             assertEquals(List.of("stopped", "paused", "sleeping"), old.states("kill", "pause", "sleep"));
             old.out("unpause pause");
@@ -99,6 +100,7 @@ class BucketBackupTest {
             assertEquals("", fresh.out("image ls -q"));
             fresh.out("cluster restore --yes --from " + url);
             assertEquals(List.of("stopped", "running", "running"), fresh.states("kill", "pause", "sleep"));
+            assertTrue(fresh.out("cluster set").contains("10.9.0.0/24"));
             fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.operator.with("plan", DEPLOYMENT).ok().out().contains("same"));
             fresh.operator.type("cluster restore --yes --from " + url).refused(4, "already has");

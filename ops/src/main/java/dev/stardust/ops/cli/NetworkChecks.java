@@ -7,7 +7,7 @@ import java.util.function.Supplier;
 
 /** The checks of {@code stardust doctor} for the cluster network. */
 final class NetworkChecks {
-    private static final String CHECK = "network";
+    private static final String CHECK = "cluster-net";
     private static final String REPEAT = "stardust doctor --no-boot  # repeat after the change that the message names";
 
     private NetworkChecks() {}
