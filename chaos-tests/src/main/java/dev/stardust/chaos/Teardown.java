@@ -21,7 +21,8 @@ public final class Teardown implements AutoCloseable {
         return step;
     }
 
-    private void run() {
+    /** Synchronized, because a step of the shutdown hook can make the main thread fail and call {@link #close}. */
+    private synchronized void run() {
         while (true) {
             AutoCloseable step;
             synchronized (steps) {

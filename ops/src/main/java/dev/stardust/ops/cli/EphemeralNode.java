@@ -9,6 +9,7 @@ import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.local.LocalNode;
 import dev.stardust.ops.local.Polling;
+import dev.stardust.ops.local.RouterRemoval;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.bundle.Signer;
@@ -159,6 +160,7 @@ final class EphemeralNode {
         }
         LocalNode.killHost(node.data());
         LocalNode.removeSharedMemory(node.data());
+        RouterRemoval.run(node.data(), UnaryOperator.identity());
         try {
             TemporaryDirectory.remove(directory);
         } catch (IOException e) {
