@@ -1,0 +1,111 @@
+package dev.stardust.chaos.linux;
+
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.net.Network;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Three nodes in network namespaces, and a fourth namespace that stands for the internet. No namespace has a default
+ * route, so no packet leaves the test.
+ */
+final class NetworkHosts implements AutoCloseable {
+    /** Addresses for documentation, which count as public. Each serves {@link #PAGE} on port 80. */
+    static final String PUBLIC = "203.0.113.";
+
+    static final String PAGE = "outside";
+
+    private final Network network;
+    private final LocalCluster nodes;
+    private final Map<String, Network.Namespace> namespaces = new HashMap<>();
+    private final List<Process> servers = new ArrayList<>();
+    private final Network.Namespace outside;
+
+    /** @param number selects the bridge and the subnet, like that of {@link ContainerHosts} */
+    NetworkHosts(int number) throws IOException {
+        ContainerRequirements.assumeContainers();
+        network = Network.create("sdnt" + number, "10.217." + number + ".");
+        nodes = new LocalCluster(
+                Files.createTempDirectory("stardust-net-"),
+                List.of("--memory-mib", "4096", "--hypervisor", "qemu", "--downtime-limit-ms", "8000"));
+        outside = network.add("outside");
+    }
+
+    /** Forms the cluster, and imports the container image "box". */
+    Operator start() throws Exception {
+        Path resolvConf = Files.writeString(nodes.folder().resolve("resolv.conf"), "nameserver " + outside.address());
+        startOutside();
+        for (String name : List.of("node-1", "node-2", "node-3")) {
+            Network.Namespace host = network.add(name);
+            namespaces.put(name, host);
+            on(name, "ip route add " + PUBLIC + "0/24 via " + outside.address());
+            nodes.add(name, host.address(), LocalCluster.freePortBase(1), command -> {
+                List<String> java = PortableNodes.emulating(command);
+                java.add(java.indexOf("-cp"), "-Dstardust.resolv.conf=" + resolvConf);
+                return host.wrap(java);
+            });
+        }
+        nodes.form(Operator.LIMIT_MS);
+        Operator user = new Operator(nodes, nodes.member("node-1"));
+        user.out("load -i " + ContainerArchive.write(nodes.folder().resolve("box.tar"), "{\"Env\": [\"PATH=/bin\"]}"));
+        return user;
+    }
+
+    private void startOutside() throws IOException {
+        Path pages = Files.createDirectories(nodes.folder().resolve("pages"));
+        Files.writeString(pages.resolve("index.html"), PAGE + "\n");
+        External.run(20, outside.wrap(List.of("ip", "address", "add", PUBLIC + "1/24", "dev", "lo")));
+        serve("busybox", "httpd", "-f", "-h", pages.toString());
+        serve(
+                "dnsmasq",
+                "--keep-in-foreground",
+                "--conf-file=/dev/null",
+                "--pid-file=",
+                "--no-resolv",
+                "--no-hosts",
+                "--local=/test/",
+                "--address=/one.example.test/" + PUBLIC + "1",
+                "--address=/two.example.test/" + PUBLIC + "2",
+                "--address=/private.example.test/" + outside.address(),
+                "--address=/other.test/" + PUBLIC + "3");
+    }
+
+    private void serve(String... command) throws IOException {
+        servers.add(new ProcessBuilder(outside.wrap(List.of(command)))
+                .redirectErrorStream(true)
+                .redirectOutput(Redirect.DISCARD)
+                .start());
+    }
+
+    /** Runs a script that must succeed in a host's namespace, and returns its output. */
+    String on(String host, String script) {
+        return External.run(60, namespaces.get(host).wrap(List.of("sh", "-c", script)));
+    }
+
+    /** Makes the switch drop a host's larger packets silently. */
+    void limitPath(String host, int mtu) {
+        External.run(20, List.of("ip", "link", "set", namespaces.get(host).veth(), "mtu", Integer.toString(mtu)));
+    }
+
+    Member member(String name) {
+        return nodes.member(name);
+    }
+
+    @Override
+    public void close() {
+        try (network) {
+            servers.forEach(External::kill);
+            nodes.close();
+            LocalCluster.deleteTree(nodes.folder());
+        }
+    }
+}
