@@ -17,7 +17,10 @@ final class VmStatusMessages {
             case "StopRequested", "EndRequested" ->
                 "cannot stop" + why + ". Try again when 'stardust ps' shows it as running";
             case "StartRequested" -> "cannot start" + why;
-            case "RemoveRequested" -> "cannot remove" + why + ". Stop it first";
+            case "RemoveRequested" ->
+                state == VmState.OUTGOING
+                        ? "cannot remove VM " + record.name() + ": it is migrating. Stop it first, or add --force"
+                        : "cannot remove" + why + ". Stop it first";
             case "OutgoingBegun" -> "cannot migrate" + why + ", and only a running VM can be migrated";
             case "Paused", "FellAsleep", "Resumed" -> "it is " + state.label();
             default -> "cannot apply the event " + what + " to" + why;
