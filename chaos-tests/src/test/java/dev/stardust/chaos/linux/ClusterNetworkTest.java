@@ -74,7 +74,8 @@ class ClusterNetworkTest {
             writer.start(first, 8080, 1, 200).start(first, 8080, 1, 4_000).start(first, 8080, 1, 4_000);
             writer.start(hosts.member("node-2").address(), 5432, Integer.MAX_VALUE, 200);
             writer.assertUnharmedBy("the start");
-            for (String target : user.of("db", "host").equals("node-3") ? List.of("node-2", "node-3") : List.of("node-3")) {
+            for (String target :
+                    user.of("db", "host").equals("node-3") ? List.of("node-2", "node-3") : List.of("node-3")) {
                 user.out("migrate db --to " + target);
                 writer.assertUnharmedBy("a migration");
             }
@@ -88,7 +89,8 @@ class ClusterNetworkTest {
 
             user.awaitFailoverReady("db");
             LocalCluster.killHost(hosts.member("node-3"));
-            LocalCluster.await("db has failed over", Operator.LIMIT_MS, () -> !user.of("db", "host").equals("node-3"));
+            LocalCluster.await("db has failed over", Operator.LIMIT_MS, () -> !user.of("db", "host")
+                    .equals("node-3"));
             awaitPort(hosts, "node-1", 8080);
             assertEquals(address, user.of("db", "address"));
             user.shell("db", "cat /data/rows").lines().forEach(lost::remove);
@@ -103,10 +105,8 @@ class ClusterNetworkTest {
 
     /** Waits until a port on a host's loopback address returns a line. */
     private static void awaitPort(NetworkHosts hosts, String host, int port) {
-        LocalCluster.await(
-                "port " + port + " answers on " + host,
-                Operator.LIMIT_MS,
-                () -> echo(hosts, host, port).equals("ping\n"));
+        LocalCluster.await("port " + port + " answers on " + host, Operator.LIMIT_MS, () -> echo(hosts, host, port)
+                .equals("ping\n"));
     }
 
     private static String echo(NetworkHosts hosts, String host, int port) {
@@ -125,7 +125,7 @@ class ClusterNetworkTest {
 
     private static void assertStrangerIsIsolated(Operator user, NetworkHosts hosts) throws Exception {
         String run = "run -d --runtime container --net cluster:other --host node-2 ";
-        user.type(run + "-p 8080:80 box " + SERVER).refused(4, "already publishes");
+        user.type(run + "-p 8080:80 box " + SERVER).refused(125, "already publishes");
         Member own = hosts.member("node-2");
         user.out(run + "--name stranger --egress *.example.test:80 --egress " + own.address() + " box " + SERVER);
         String script = TOOLS
@@ -136,14 +136,25 @@ class ClusterNetworkTest {
                 """
                         .formatted(NetworkHosts.PUBLIC, user.of("db", "address"), own.address(), own.portBase());
         assertEquals(
-                List.of(NetworkHosts.PAGE, NetworkHosts.PAGE, "refused", "refused", "refused", "0", "refused", "refused"),
+                List.of(
+                        NetworkHosts.PAGE,
+                        NetworkHosts.PAGE,
+                        "refused",
+                        "refused",
+                        "refused",
+                        "0",
+                        "refused",
+                        "refused"),
                 user.shell("stranger", script).lines().toList());
         String shown = user.out("inspect stranger");
         assertTrue(shown.lines().anyMatch(line -> line.matches("refusedPackets +[1-9][0-9]*")), shown);
         assertEquals(
                 "refused\n",
-                hosts.on("node-2", "ip route add 10.212.0.0/24 dev $(ip -o link | grep -o 'sdu[0-9a-f]*'); busybox nc "
-                        + user.of("db", "address") + " 5432 </dev/null 2>/dev/null || echo refused; ip route del 10.212.0.0/24"));
+                hosts.on(
+                        "node-2",
+                        "ip route add 10.212.0.0/24 dev $(ip -o link | grep -o 'sdu[0-9a-f]*'); busybox nc "
+                                + user.of("db", "address")
+                                + " 5432 </dev/null 2>/dev/null || echo refused; ip route del 10.212.0.0/24"));
         user.type("network rm other").refused(4, "stranger");
         user.out("rm --force stranger");
         user.out("network rm other");
@@ -157,7 +168,8 @@ class ClusterNetworkTest {
             Operator user = hosts.start();
             SmallKernel.buildBusybox(Cli.of(user.nodes(), user.at()));
             hosts.on("node-1", "ip route add 10.212.7.0/24 dev eth0");
-            String run = "run -d --name echo --host node-1 --net cluster:lan -p 7000:80 -p 127.0.0.1:7001:80 busybox " + SERVER;
+            String run = "run -d --name echo --host node-1 --net cluster:lan -p 7000:80 -p 127.0.0.1:7001:80 busybox "
+                    + SERVER;
             Cli.Answer clash = user.type(run);
             assertNotEquals(0, clash.code());
             assertTrue(clash.err().contains("10.212.7.0/24") && clash.err().contains("network-subnet"), clash.err());
@@ -169,7 +181,10 @@ class ClusterNetworkTest {
             awaitPort(hosts, "node-2", 7001);
             assertEquals(
                     "refused\n",
-                    hosts.on("node-1", "busybox nc " + hosts.member("node-2").address() + " 7001 </dev/null 2>/dev/null || echo refused"));
+                    hosts.on(
+                            "node-1",
+                            "busybox nc " + hosts.member("node-2").address()
+                                    + " 7001 </dev/null 2>/dev/null || echo refused"));
 
             user.out("sleep echo");
             assertEquals("ping\n", echo(hosts, "node-3", 7000));
@@ -180,7 +195,9 @@ class ClusterNetworkTest {
             assertEquals("ping\n", user.shell("copy", "echo ping | nc echo 80"));
             assertEquals(
                     "lost\n",
-                    user.shell("copy", "ip address add 10.212.9.9/32 dev eth0; ping -c 1 -W 3 -I 10.212.9.9 echo >/dev/null || echo lost"));
+                    user.shell(
+                            "copy",
+                            "ip address add 10.212.9.9/32 dev eth0; ping -c 1 -W 3 -I 10.212.9.9 echo >/dev/null || echo lost"));
             user.out("rm --force copy");
 
             hosts.on("node-2", "nft flush ruleset");
@@ -191,12 +208,17 @@ class ClusterNetworkTest {
             writer.assertUnharmedBy("the start");
             Cli.of(user.nodes(), user.at()).runLong("cluster", "secure").ok();
             writer.assertUnharmedBy("the switch to TLS");
-            LocalCluster.await("the tunnel is encrypted", Operator.LIMIT_MS, () -> hosts.on("node-1", "nsenter --net=/run/netns/stardust-$(ip -o link | grep -o 'sdu[0-9a-f]*' | cut -c 4-) wg show all latest-handshakes")
+            LocalCluster.await("the tunnel is encrypted", Operator.LIMIT_MS, () -> hosts.on(
+                            "node-1",
+                            "nsenter --net=/run/netns/stardust-$(ip -o link | grep -o 'sdu[0-9a-f]*' | cut -c 4-) wg show all latest-handshakes")
                     .lines()
                     .anyMatch(line -> !line.endsWith("\t0")));
             user.out("run -d --name client --host node-3 --runtime container --net cluster:lan box " + SERVER);
             ProcessHandle client = ProcessHandle.allProcesses()
-                    .filter(process -> process.info().commandLine().orElse("").contains("stardust-shim " + hosts.member("node-3").vmFolder("client")))
+                    .filter(process -> process.info()
+                            .commandLine()
+                            .orElse("")
+                            .contains("stardust-shim " + hosts.member("node-3").vmFolder("client")))
                     .flatMap(ProcessHandle::descendants)
                     .filter(process -> process.info().commandLine().orElse("").endsWith("-e cat"))
                     .findFirst()
@@ -206,7 +228,9 @@ class ClusterNetworkTest {
             writer.assertUnharmedBy("the loss of the majority");
             assertEquals(
                     "ping\n",
-                    hosts.on("node-3", "echo ping | nsenter --all -t " + client.pid() + " /bin/busybox nc echo.lan.internal 80"));
+                    hosts.on(
+                            "node-3",
+                            "echo ping | nsenter --all -t " + client.pid() + " /bin/busybox nc echo.lan.internal 80"));
             assertFalse(writer.finish().isEmpty());
         }
     }

@@ -29,11 +29,17 @@ class RouterPlanTest {
     private static NetworkMember vm(int number, String host, Service service, String ports) {
         List<PublishedPort> published = ports.isEmpty() ? List.of() : PublishedPort.parse(ports);
         return new NetworkMember(
-                "vm-" + number, FIRST + number, host, new ClusterInterface(List.of("shop"), null, null, published, null), service);
+                "vm-" + number,
+                FIRST + number,
+                host,
+                new ClusterInterface(List.of("shop"), null, null, published, null),
+                service);
     }
 
-    private static RouterPlan plan(List<NetworkMember> members, Set<Integer> attached, Set<Integer> held, Map<Integer, String> handedTo) {
-        return new RouterPlan(SUBNET, "a", Map.of("a", router(0, null), "b", router(1, null)), members, attached, held, handedTo);
+    private static RouterPlan plan(
+            List<NetworkMember> members, Set<Integer> attached, Set<Integer> held, Map<Integer, String> handedTo) {
+        return new RouterPlan(
+                SUBNET, "a", Map.of("a", router(0, null), "b", router(1, null)), members, attached, held, handedTo);
     }
 
     private static RouterPlan plan(List<NetworkMember> members) {
@@ -63,8 +69,12 @@ class RouterPlanTest {
     @Test
     void sleepingVmKeepsItsRouteButHasNoNeighbour() {
         List<NetworkMember> members = List.of(vm(0, "a", Service.IN, ""));
-        Map<String, String> awake = plan(members, Set.of(FIRST), Set.of(), Map.of()).routes();
-        awake.keySet().removeAll(plan(members, Set.of(FIRST), Set.of(FIRST), Map.of()).routes().keySet());
+        Map<String, String> awake =
+                plan(members, Set.of(FIRST), Set.of(), Map.of()).routes();
+        awake.keySet()
+                .removeAll(plan(members, Set.of(FIRST), Set.of(FIRST), Map.of())
+                        .routes()
+                        .keySet());
         assertEquals(Set.of("neigh del 10.212.0.0 dev vm0ad40002"), awake.keySet());
     }
 
@@ -94,19 +104,24 @@ class RouterPlanTest {
 
     @Test
     void hostModePublishesOnlyWhereTheVmRunsAndKeepsTheClientsAddress() {
-        assertEquals(Map.of(), plan(List.of(vm(0, "b", Service.IN, "8080:80,mode=host"))).published());
-        String script = RouterRules.of(plan(List.of(vm(0, "a", Service.IN, "8080:80,mode=host")), Set.of(FIRST), Set.of(), Map.of()))
+        assertEquals(
+                Map.of(),
+                plan(List.of(vm(0, "b", Service.IN, "8080:80,mode=host"))).published());
+        String script = RouterRules.of(
+                        plan(List.of(vm(0, "a", Service.IN, "8080:80,mode=host")), Set.of(FIRST), Set.of(), Map.of()))
                 .changeFrom(new NftTable());
         assertTrue(script.contains("tcp dport 8080 dnat to numgen inc mod 1 map { 0 : 10.212.0.2 } : 80"), script);
     }
 
     @Test
     void newAddressCostsOneElementHoweverManyExist() {
-        List<NetworkMember> members =
-                IntStream.range(0, 1001).mapToObj(i -> vm(i, "b", Service.IN, "")).toList();
+        List<NetworkMember> members = IntStream.range(0, 1001)
+                .mapToObj(i -> vm(i, "b", Service.IN, ""))
+                .toList();
         NftTable before = RouterRules.of(plan(members.subList(0, 1000)));
         NftTable after = RouterRules.of(plan(members));
-        assertEquals("add table ip stardust\nadd element ip stardust net_shop { 10.212.3.234 }\n", after.changeFrom(before));
+        assertEquals(
+                "add table ip stardust\nadd element ip stardust net_shop { 10.212.3.234 }\n", after.changeFrom(before));
         assertEquals("", after.changeFrom(RouterRules.of(plan(members))));
     }
 

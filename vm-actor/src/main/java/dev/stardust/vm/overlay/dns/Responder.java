@@ -75,7 +75,11 @@ record Responder(Upstream upstream, Consumer<String> firewall, Consumer<NetworkM
 
     /** A dot inside a label must not pass for a separator, or the name could match another owner's domain. */
     private static String nameOf(Message query) {
-        return query.getQuestion().getName().toString(true).replace("\\.", "\\046").toLowerCase(Locale.ROOT);
+        return query.getQuestion()
+                .getName()
+                .toString(true)
+                .replace("\\.", "\\046")
+                .toLowerCase(Locale.ROOT);
     }
 
     private static Message addresses(Message query, List<NetworkMember> members) {

@@ -41,14 +41,16 @@ class ResponderTest {
             query -> {
                 Message response = Responder.response(query, Rcode.NOERROR);
                 response.addRecord(
-                        Record.fromString(query.getQuestion().getName(), Type.A, DClass.IN, 60, "203.0.113.1", Name.root),
+                        Record.fromString(
+                                query.getQuestion().getName(), Type.A, DClass.IN, 60, "203.0.113.1", Name.root),
                         Section.ANSWER);
                 return response;
             },
             scripts::add,
             refused::add);
 
-    private static NetworkMember member(String vm, int last, String prefix, String name, Service service, List<String> egress) {
+    private static NetworkMember member(
+            String vm, int last, String prefix, String name, Service service, List<String> egress) {
         ClusterInterface settings = new ClusterInterface(List.of(prefix + "shop"), List.of(name), prefix, null, egress);
         return new NetworkMember(vm, Subnet.parseAddress("10.212.0." + last), "host", settings, service);
     }
