@@ -177,6 +177,7 @@ missing_packages() { # purpose
   esac
   case "$1" in
     test)
+      command -v iptables >/dev/null || [ -x /usr/sbin/iptables ] || wanted+=(iptables)
       command -v xorriso >/dev/null || wanted+=(xorriso)
       [ -e /usr/lib/ISOLINUX/isolinux.bin ] || wanted+=(isolinux)
       [ -e /usr/lib/syslinux/modules/bios/ldlinux.c32 ] || wanted+=(syslinux-common)

@@ -232,7 +232,10 @@ public final class VmViews {
                         + member.whyLost(host)
                                 .map(why -> "its lease was " + why)
                                 .orElse("its lease ended");
-            case ALIVE -> answers ? "its host does not have it, because it is being created or removed" : "host " + name + " does not respond";
+            case ALIVE ->
+                answers
+                        ? "its host does not have it, because it is being created or removed"
+                        : "host " + name + " does not respond";
         };
     }
 
