@@ -11,6 +11,7 @@ import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.ByteArrayInputStream;
@@ -101,8 +102,10 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.ROUTERS,
                 Kind.SERVING,
                 Kind.MIGRATIONS);
+        String subnet = Kind.SETTINGS.key(ClusterSetting.NETWORK_SUBNET.label()); // The newer addresses are in it.
         return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
                 .with(newer, living)
+                .with(newer.without(key -> !key.equals(subnet)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(BucketState.PREFIX)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }

@@ -46,7 +46,8 @@ class NetworkViewsTest {
                 Kind.SERVING.put("shop-web-1", true),
                 Kind.HOSTS.put("h", new HostEntry("alpha", address, 1024, 2, null, false, 2, true, HostEntry.LEVEL)),
                 Kind.ALIVE.put("h", "boot"),
-                Kind.ROUTERS.put("h", new RouterEntry(0, "192.0.2.1", 7704, 1500, "key", null, List.of("8080")))));
+                Kind.ROUTERS.put(
+                        "h", new RouterEntry(0, "192.0.2.1", 7704, 1500, "key", null, List.of("8080"), false))));
         return Picture.of(
                 RegistryState.EMPTY.apply(1, 1, new Txn("t", List.of(), ops)).state());
     }

@@ -107,11 +107,32 @@ class ClusterNetworkPlanTest {
                         .code());
     }
 
+    private static ResolvedSpec resolved(String fields) {
+        String file = "{name: shop, vms: [{name: web, memory: 32MiB, " + fields + "}]}";
+        return ResolvedSpec.of(DeploymentSpec.parse("f", file).vms().get(0), Picture.EMPTY, null);
+    }
+
+    @Test
+    void aRestoreKeepsTheEgressRulesAndAddsNoWayAroundThem() {
+        String cluster = "{type: cluster, name: n}";
+        VmEntry limited = VmEntry.builder()
+                .spec(resolved("egress: none, networks: [" + cluster + "]"))
+                .build();
+        for (String saved : List.of(cluster, "{type: nat}", cluster + ", {type: nat}")) {
+            assertEquals(
+                    limited.spec().networks(),
+                    limited.back(resolved("networks: [" + saved + "]"), "s")
+                            .spec()
+                            .networks(),
+                    saved);
+        }
+    }
+
     @Test
     void hostsThatCannotJoinAreSkippedAndExplained() {
         host("a", HostEntry.LEVEL, "the node does not run as root");
         host("b", HostEntry.LEVEL, null);
-        write(Kind.ROUTERS.put("b", new RouterEntry(0, null, 0, 0, null, "the subnet overlaps a route", null)));
+        write(Kind.ROUTERS.put("b", new RouterEntry(0, null, 0, 0, null, "the subnet overlaps a route", null, false)));
         String refusal =
                 assertThrows(ClusterException.class, () -> plan(FILE, null)).getMessage();
         assertTrue(refusal.contains("does not run as root"), refusal);

@@ -20,6 +20,7 @@ import java.util.TreeSet;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The transactions that claim addresses, ports and networks of the cluster network. Each one rewrites {@link
@@ -86,8 +87,9 @@ public final class NetworkClaims {
         return claims.change(null);
     }
 
-    /** Returns the transaction that stores a host's entry, which keeps its slot or gets the first free one. */
-    public static Change<Void> router(Picture picture, String host, IntFunction<RouterEntry> inSlot) {
+    /** Returns the transaction that stores a host's entry, which keeps its slot or gets a free one. */
+    public static Change<Void> router(
+            Picture picture, String host, int preferredSlot, IntFunction<RouterEntry> inSlot) {
         NetworkClaims claims = new NetworkClaims(picture);
         Set<Integer> used = new HashSet<>();
         picture.all(Kind.ROUTERS).forEach((other, router) -> {
@@ -99,7 +101,7 @@ public final class NetworkClaims {
         });
         int slot = IntStream.concat(
                         picture.find(Kind.ROUTERS, host).stream().mapToInt(RouterEntry::slot),
-                        IntStream.range(0, claims.subnet.slots()))
+                        IntStream.concat(IntStream.of(preferredSlot), IntStream.range(0, claims.subnet.slots())))
                 .filter(candidate -> candidate < claims.subnet.slots() && !used.contains(candidate))
                 .findFirst()
                 .orElseThrow(() -> claims.full("hosts"));
@@ -200,12 +202,21 @@ public final class NetworkClaims {
                 .collect(Collectors.toSet());
         Map<String, String> everywhere = new HashMap<>();
         Map<String, String> anywhere = new HashMap<>();
-        picture.vms().forEach((name, other) -> {
-            if (!own.contains(name) && !deployments.contains(other.deployment())) {
-                clusterPorts(other).forEach(port -> everywhere.putIfAbsent(port, name));
-                natPorts(other).forEach(port -> anywhere.putIfAbsent(port, name));
-            }
-        });
+        // A rolling update has yet to write some entries, and may roll back to others.
+        Stream.concat(
+                        picture.vms().values().stream(),
+                        picture.all(Kind.ROLLOUT_STEPS).values().stream().map(RolloutEntry.Step::other))
+                .filter(other -> other != null
+                        && !own.contains(other.spec().name())
+                        && !deployments.contains(other.deployment()))
+                .forEach(other -> {
+                    clusterPorts(other)
+                            .forEach(port ->
+                                    everywhere.putIfAbsent(port, other.spec().name()));
+                    natPorts(other)
+                            .forEach(port ->
+                                    anywhere.putIfAbsent(port, other.spec().name()));
+                });
         anywhere.putAll(everywhere);
         for (VmEntry vm : vms) {
             clusterPorts(vm).forEach(port -> refuseIfTaken(vm, port, anywhere.get(port)));

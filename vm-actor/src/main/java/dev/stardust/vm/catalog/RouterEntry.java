@@ -10,11 +10,19 @@ import java.util.List;
  * @param port the UDP port of its tunnel
  * @param mtu the largest IP packet that it can send to other hosts
  * @param publicKey its WireGuard key; null if its tunnel is not encrypted
- * @param problem why it cannot carry traffic of the cluster network, or null
+ * @param problem why it takes no further members, or null
  * @param busyPorts the published ports that another program uses on the host
+ * @param lacksTunnel whether the problem also cuts it off from the other hosts
  */
 public record RouterEntry(
-        int slot, String address, int port, int mtu, String publicKey, String problem, List<String> busyPorts) {
+        int slot,
+        String address,
+        int port,
+        int mtu,
+        String publicKey,
+        String problem,
+        List<String> busyPorts,
+        boolean lacksTunnel) {
     public RouterEntry {
         busyPorts = busyPorts == null ? List.of() : List.copyOf(busyPorts);
     }

@@ -1,7 +1,9 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,6 +63,15 @@ final class SpecRestore {
 
     /** The guest cannot see the settings of its cluster network, so a restore does not bring back old ports or egress rules. */
     private static ResolvedSpec keepingMembership(ResolvedSpec vm, ResolvedSpec saved) {
+        boolean limited = vm.clusterInterface().map(ClusterInterface::egress).isPresent();
+        if (limited && (saved.clusterInterface().isEmpty() || saved.networks().size() > 1)) {
+            // The saved guest has an interface that would bypass the rules, so it boots without that interface.
+            return saved.booting()
+                    .withNetworks(vm.networks())
+                    .withExtras(saved.booting()
+                            .extras()
+                            .withShape(saved.extras().shape().withAttached(Shape.network(0), true)));
+        }
         if (vm.clusterInterface().isEmpty() || saved.clusterInterface().isEmpty()) {
             return saved;
         }

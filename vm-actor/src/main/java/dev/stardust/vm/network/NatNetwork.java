@@ -116,7 +116,12 @@ final class NatNetwork {
         if (present) {
             // If the bridge is gone, as after a reboot, the current forwarding setting is not ours to restore.
             if (!forwardingBefore.equals("1")) {
-                steps.add(() -> runner.run("sysctl", "-q", "-w", FORWARDING + "=" + forwardingBefore));
+                steps.add(() -> {
+                    // The uplink of a cluster network's router needs forwarding too.
+                    if (!runner.run("ip", "-brief", "link", "show").contains("\nsdu")) {
+                        runner.run("sysctl", "-q", "-w", FORWARDING + "=" + forwardingBefore);
+                    }
+                });
             }
             steps.add(() -> runner.run("ip", "link", "delete", "dev", bridge));
         }

@@ -25,7 +25,7 @@ public final class PidFile {
     }
 
     /** Returns a process's arguments from /proc, or an empty list if it has exited. */
-    static List<String> commandLine(long pid) {
+    public static List<String> commandLine(long pid) {
         try {
             byte[] bytes = Files.readAllBytes(Path.of("/proc", Long.toString(pid), "cmdline"));
             return List.of(new String(bytes, StandardCharsets.UTF_8).split("\0"));

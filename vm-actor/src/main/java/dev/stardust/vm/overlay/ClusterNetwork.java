@@ -7,6 +7,7 @@ import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSubnet;
@@ -27,12 +28,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -81,7 +82,7 @@ public final class ClusterNetwork implements AutoCloseable {
 
     // Guarded by this. The VMs that a restarted node has found, until it has a current view of the cluster.
     private final Set<String> running = new HashSet<>();
-    private final Map<String, ResolvedSpec> sleeping = new HashMap<>();
+    private final Map<String, ResolvedSpec> sleeping = new ConcurrentHashMap<>();
     private boolean started;
     private boolean closed;
     private long usedNs = System.nanoTime();
@@ -92,7 +93,7 @@ public final class ClusterNetwork implements AutoCloseable {
         this.host = host;
         this.catalog = catalog;
         this.wake = wake;
-        reconciler = new Reconciler(host, catalog, () -> lane.offer(this::restoreHostRules));
+        reconciler = new Reconciler(host, catalog, this::onChange, () -> lane.offer(this::restoreHostRules));
         service = new ServiceReporter(host.id(), catalog);
     }
 
@@ -141,17 +142,21 @@ public final class ClusterNetwork implements AutoCloseable {
         }
         started = true;
         if (reconciler.router().names.namespace().exists()) {
-            Links.attempt(() -> reconciler.router().ports.list().forEach((vm, address) -> {
-                if (running.contains(vm)) {
-                    reconciler.attached.put(vm, address);
-                } else {
-                    reconciler.router().ports.remove(address);
-                }
-            }));
+            RetryPolicy.IMMEDIATE.await(() -> Links.attempt(this::adoptPorts));
         }
         sleeping.keySet().forEach(this::markHeld);
         catalog.onChange(this::onChange);
         lane.every(0, REPAIR_INTERVAL_MS, "updating the cluster network", () -> update(true));
+    }
+
+    private void adoptPorts() {
+        reconciler.router().ports.list().forEach((vm, address) -> {
+            if (running.contains(vm)) {
+                reconciler.attached.put(vm, address);
+            } else {
+                reconciler.router().ports.remove(address);
+            }
+        });
     }
 
     private void onChange() {
@@ -186,7 +191,7 @@ public final class ClusterNetwork implements AutoCloseable {
                 restoreAddresses(picture);
             }
             reconciler.reconcile(thorough);
-            restoreSleepers();
+            restoreSleepers(picture);
         } else if (thorough && reconciler.problem != null) {
             reconciler.reconcile(true); // The scheduler avoids this host until its entry has no problem.
         } else if (reconciler.applied() != null && System.nanoTime() - usedNs < LINGER_NS) {
@@ -227,23 +232,29 @@ public final class ClusterNetwork implements AutoCloseable {
                     .flatMap(entry -> entry.spec().clusterInterface())
                     .isPresent();
             if (isMember && NetworkMember.find(picture, vm).isEmpty()) {
-                claimAddress(vm, address);
+                var unused = claimAddress(vm, address); // The next pass tries again.
             }
         });
     }
 
-    private void claimAddress(String vm, int present) {
-        catalog.change("claiming the address of VM " + vm, picture -> NetworkClaims.restore(picture, vm, present))
+    private CompletableFuture<?> claimAddress(String vm, int present) {
+        return catalog.change(
+                        "claiming the address of VM " + vm, picture -> NetworkClaims.restore(picture, vm, present))
                 .thenCompose(written -> catalog.current())
-                .toCompletableFuture()
-                .join();
+                .toCompletableFuture();
+    }
+
+    private synchronized CompletableFuture<?> claimSlot() {
+        return reconciler.publish();
     }
 
     /** A reboot of the host has removed the ports of its sleeping VMs. */
-    private void restoreSleepers() {
+    private void restoreSleepers(Picture picture) {
+        sleeping.keySet().removeIf(vm -> NetworkMember.find(picture, vm)
+                .filter(member -> member.host().equals(host.id()))
+                .isEmpty());
         for (ResolvedSpec vm : List.copyOf(sleeping.values())) {
-            if (reconciler.applied() != null && !reconciler.attached.containsKey(vm.name())) {
-                createPort(vm, true);
+            if (reconciler.applied() != null && !isAttached(vm.name()) && Links.attempt(() -> createPort(vm, true))) {
                 hold(vm.name());
             }
         }
@@ -260,7 +271,10 @@ public final class ClusterNetwork implements AutoCloseable {
             throw cannotJoin(vm, why);
         });
         if (NetworkMember.find(catalog.now(), vm.name()).isEmpty()) {
-            claimAddress(vm.name(), 0); // This also waits for a view that is behind.
+            claimAddress(vm.name(), 0).join(); // This also waits for a view that is behind.
+        }
+        if (!reconciler.hasSlot()) {
+            claimSlot().join();
         }
         synchronized (this) {
             usedNs = System.nanoTime();
@@ -315,9 +329,9 @@ public final class ClusterNetwork implements AutoCloseable {
 
     /** Disconnects a VM that has stopped or left. Returns at once if it is not connected. */
     public void detach(String vm) {
+        sleeping.remove(vm);
         if (isAttached(vm)) {
             synchronized (this) {
-                sleeping.remove(vm);
                 Integer address = reconciler.attached.remove(vm);
                 if (address != null) {
                     reconciler.held.remove(address);

@@ -65,7 +65,8 @@ final class HostRules {
         String onlyKernel = "ip daddr . udp dport { {tunnels} } meta skuid >= 0 drop\n"
                 + "    fib daddr type local udp dport {tunnel} meta skuid >= 0 drop";
         String onlyHosts = "udp dport {tunnel} ip saddr != { "
-                + hosts.stream().map(RouterEntry::address).distinct().collect(Collectors.joining(", ")) + " } drop";
+                + hosts.stream().map(RouterEntry::address).distinct().collect(Collectors.joining(", "))
+                + " } drop\n    udp dport {tunnel} ip daddr != " + plan.own().address() + " drop";
         return remove(names)
                 + TABLE.replace("{onlyKernel}", plan.isEncrypted() ? "" : onlyKernel)
                         .replace("{onlyHosts}", plan.isEncrypted() ? "" : onlyHosts)

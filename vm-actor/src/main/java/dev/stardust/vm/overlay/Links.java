@@ -34,6 +34,16 @@ final class Links {
         batch(where, "ip", List.of(commands));
     }
 
+    /** Passes each frame that one of two interfaces receives out through the other. The namespace itself sees none. */
+    static void join(CommandRunner where, String first, String second) {
+        batch(where, "tc", List.of(redirect(first, second), redirect(second, first)));
+    }
+
+    private static String redirect(String from, String to) {
+        return "qdisc add dev " + from + " ingress\nfilter add dev " + from
+                + " parent ffff: protocol all u32 match u32 0 0 action mirred egress redirect dev " + to;
+    }
+
     /** Runs commands of {@code ip} that remove objects, some of which may be gone already. */
     static void remove(CommandRunner where, Collection<String> commands) {
         if (!commands.isEmpty()) {

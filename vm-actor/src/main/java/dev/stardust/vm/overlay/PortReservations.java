@@ -1,6 +1,7 @@
 package dev.stardust.vm.overlay;
 
 import dev.stardust.vm.network.BusyPorts;
+import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.network.PortForward;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,13 +17,17 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * Keeps a socket on each published port, so that the firewall never takes a port from a program of the host. The sockets
  * get no traffic. Nodes on one machine share them.
  */
 final class PortReservations {
+    private static final Pattern OWNER = Pattern.compile("pid=([0-9]+)");
+
     private final Map<PortForward, NetworkChannel> held = new HashMap<>();
 
     /** Returns the host's side of a mapping, which replicas have in common. */
@@ -59,6 +64,11 @@ final class PortReservations {
     }
 
     private static NetworkChannel open(PortForward port) throws IOException {
+        // A server such as HAProxy would also share its port.
+        Optional<String> busy = BusyPorts.probe(port, BusyPorts.address(port));
+        if (busy.isPresent() && !isHeldByNodesOnly(port)) {
+            throw new IOException(busy.get());
+        }
         NetworkChannel socket = port.isUdp()
                 ? DatagramChannel.open(StandardProtocolFamily.INET)
                 : ServerSocketChannel.open(StandardProtocolFamily.INET);
@@ -69,6 +79,14 @@ final class PortReservations {
             socket.close();
             throw e;
         }
+    }
+
+    private static boolean isHeldByNodesOnly(PortForward port) {
+        String sockets = Links.HOST.run("ss", "-Hlnp", port.isUdp() ? "-u" : "-t", "sport", "=", ":" + port.hostPort());
+        return OWNER.matcher(sockets)
+                .results()
+                .allMatch(owner -> PidFile.commandLine(Long.parseLong(owner.group(1))).stream()
+                        .anyMatch(argument -> argument.startsWith("dev.stardust.")));
     }
 
     private static void close(NetworkChannel socket) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.overlay;
 
+import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -17,17 +18,20 @@ import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
+import java.net.UnknownHostException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,7 +62,9 @@ final class Reconciler {
 
     private final ClusterNetwork.Host host;
     private final Catalog catalog;
+    private final Runnable changed;
     private final Runnable rulesDeleted;
+    private final Map<String, Optional<String>> resolvedHosts = new HashMap<>();
     private final PortReservations reservations = new PortReservations();
     private volatile Router router;
     private NatRulesMonitor monitor;
@@ -66,11 +72,17 @@ final class Reconciler {
     private RouterPlan applied;
     private Set<String> living;
     private Long firewallCheckedNs;
+    private String tunnelProblem;
+    private String publicKey;
     private String address;
     private int mtu;
 
-    /** @param rulesDeleted called when the node's table may have been deleted from the host */
-    Reconciler(ClusterNetwork.Host host, Catalog catalog, Runnable rulesDeleted) {
+    /**
+     * @param changed requests another {@link #reconcile}
+     * @param rulesDeleted called when the node's table may have been deleted from the host
+     */
+    Reconciler(ClusterNetwork.Host host, Catalog catalog, Runnable changed, Runnable rulesDeleted) {
+        this.changed = changed;
         this.host = host;
         this.catalog = catalog;
         this.rulesDeleted = rulesDeleted;
@@ -92,21 +104,24 @@ final class Reconciler {
      * @param thorough whether to also retry what has failed, and to repair what other programs may have changed
      */
     void reconcile(boolean thorough) {
-        if (catalog.now().find(Kind.ROUTERS, host.id()).isEmpty()) {
-            var unused = publish(null).join(); // The router's addresses follow from its slot.
+        if (!hasSlot()) {
+            publishLater(); // The router's addresses follow from its slot. The commit causes the next call.
+            return;
         }
         String before = problem;
-        String publicKey = null;
         try {
             resolveAddress();
             Picture picture = catalog.now();
-            String tunnelProblem = thorough ? null : before;
+            if (thorough) {
+                tunnelProblem = null;
+            }
             try {
                 publicKey = encrypts(picture) ? router.tunnel.publicKey() : null;
             } catch (NetworkException e) {
                 tunnelProblem = e.getMessage();
             }
-            problem = apply(picture, publicKey, tunnelProblem, thorough);
+            apply(picture, thorough);
+            problem = tunnelProblem;
         } catch (IOException | NetworkException e) {
             problem = e.getMessage();
             applied = null;
@@ -116,30 +131,43 @@ final class Reconciler {
             LOG.warn("this host cannot join the cluster network: {}", problem);
         }
         RouterEntry stored = catalog.now().all(Kind.ROUTERS).get(host.id());
-        if (publishing.isDone() && (stored == null || !stored.equals(entry(stored.slot(), publicKey, problem)))) {
-            publishing = publish(publicKey).exceptionally(failure -> {
-                LOG.debug("cannot update this host's router entry, will retry: {}", Causes.text(failure));
-                return null;
-            });
+        if (stored == null || !stored.equals(entry(stored.slot(), problem))) {
+            publishLater();
         }
     }
 
-    /** Returns the problem of the tunnel, without which VMs on this host can still reach each other. */
-    private String apply(Picture picture, String publicKey, String knownProblem, boolean thorough) throws IOException {
-        String tunnelProblem = knownProblem;
-        RouterPlan plan = plan(picture, publicKey, tunnelProblem);
+    /** Whether the cluster state has an entry for this host. Thread-safe. */
+    boolean hasSlot() {
+        return catalog.now().find(Kind.ROUTERS, host.id()).isPresent();
+    }
+
+    private void publishLater() {
+        if (publishing.isDone()) {
+            CompletableFuture<?> written = publish();
+            publishing = written.exceptionally(failure -> {
+                LOG.debug("cannot update this host's router entry, will retry: {}", Causes.text(failure));
+                return null;
+            });
+            // The entry may have changed again during the write.
+            var unused = written.thenAcceptBoth(publishing, (result, same) -> changed.run());
+        }
+    }
+
+    /** Without a tunnel, the VMs on this host can still reach each other. */
+    private void apply(Picture picture, boolean thorough) throws IOException {
+        RouterPlan plan = plan(picture);
         if (!thorough && plan.equals(applied) && picture.living().equals(living)) {
-            return tunnelProblem;
+            return;
         }
-        if (router.create(plan) && !attached.isEmpty()) {
-            attached.clear();
-            plan = plan(picture, publicKey, tunnelProblem);
-        }
+        router.create(plan, !attached.isEmpty());
         try {
+            if (thorough && router.tunnel.checkWireGuard()) {
+                LOG.warn("the WireGuard device of the cluster network has disappeared, so it is created again");
+            }
             router.applyTunnel(plan);
         } catch (NetworkException e) {
             tunnelProblem = e.getMessage();
-            plan = plan(picture, publicKey, tunnelProblem);
+            plan = plan(picture);
         }
         reservePorts(plan);
         Uplink.enableForwarding();
@@ -153,7 +181,6 @@ final class Reconciler {
         }
         applied = plan;
         living = picture.living();
-        return tunnelProblem;
     }
 
     /** Installs the host's rules again if they are gone, for example after {@code nft flush ruleset}. */
@@ -184,32 +211,65 @@ final class Reconciler {
         }
     }
 
-    private RouterEntry entry(int slot, String publicKey, String why) {
-        return new RouterEntry(slot, address, host.port(), mtu, publicKey, why, List.copyOf(busyPorts.keySet()));
+    private RouterEntry entry(int slot, String why) {
+        return new RouterEntry(
+                slot,
+                address,
+                host.port(),
+                mtu,
+                publicKey,
+                why,
+                List.copyOf(busyPorts.keySet()),
+                tunnelProblem != null);
     }
 
-    /** An entry without an address only claims a slot. */
-    private CompletableFuture<?> publish(String publicKey) {
-        RouterEntry now = entry(0, publicKey, problem);
-        boolean first = catalog.now().find(Kind.ROUTERS, host.id()).isEmpty();
+    /** Stores this host's entry. The first one has no address, and only claims a slot. */
+    CompletableFuture<?> publish() {
+        RouterEntry now = entry(0, problem);
+        boolean first = !hasSlot();
+        int preferred = first ? router.existingSlot() : 0;
         return catalog.change(
                         "joining the cluster network",
                         picture -> NetworkClaims.router(
                                 picture,
                                 host.id(),
+                                preferred,
                                 slot -> new RouterEntry(
                                         slot,
                                         first ? null : now.address(),
                                         now.port(),
                                         now.mtu(),
-                                        publicKey,
+                                        now.publicKey(),
                                         now.problem(),
-                                        now.busyPorts())))
+                                        now.busyPorts(),
+                                        now.lacksTunnel())))
                 .thenCompose(written -> catalog.current())
                 .toCompletableFuture();
     }
 
-    private RouterPlan plan(Picture picture, String publicKey, String why) {
+    private Set<HostAddress> nodes(Picture picture) {
+        Set<HostAddress> nodes = new HashSet<>();
+        picture.hosts().values().forEach(entry -> resolvedHosts
+                .computeIfAbsent(entry.address().host(), Reconciler::ipv4)
+                .ifPresent(resolved -> nodes.add(
+                        HostAddress.ofPortBase(resolved, entry.address().httpPort()))));
+        return nodes;
+    }
+
+    /** Guests have no IPv6, so they cannot reach a node without an IPv4 address. */
+    private static Optional<String> ipv4(String name) {
+        try {
+            return Stream.of(InetAddress.getAllByName(name))
+                    .filter(Inet4Address.class::isInstance)
+                    .map(InetAddress::getHostAddress)
+                    .findFirst();
+        } catch (UnknownHostException e) {
+            LOG.warn("cannot resolve the host {}, so guests are not kept from its node's ports", name);
+            return Optional.empty();
+        }
+    }
+
+    private RouterPlan plan(Picture picture) {
         Map<String, RouterEntry> routers = new TreeMap<>(picture.all(Kind.ROUTERS));
         RouterEntry stored = routers.get(host.id());
         if (stored == null) {
@@ -217,7 +277,7 @@ final class Reconciler {
         }
         routers.keySet().retainAll(picture.hosts().keySet());
         routers.values().removeIf(peer -> peer.address() == null);
-        routers.put(host.id(), entry(stored.slot(), publicKey, why));
+        routers.put(host.id(), entry(stored.slot(), tunnelProblem));
         List<NetworkMember> members = NetworkMember.all(picture);
         Set<Integer> ports = new HashSet<>();
         Set<Integer> placedHere = new HashSet<>();
@@ -231,7 +291,14 @@ final class Reconciler {
         }
         handedTo.keySet().removeIf(moved -> !ports.contains(moved) && !placedHere.contains(moved));
         return new RouterPlan(
-                ClusterSubnet.of(picture), host.id(), routers, members, ports, Set.copyOf(held), Map.copyOf(handedTo));
+                ClusterSubnet.of(picture),
+                host.id(),
+                routers,
+                members,
+                ports,
+                Set.copyOf(held),
+                Map.copyOf(handedTo),
+                nodes(picture));
     }
 
     private void reservePorts(RouterPlan plan) {

@@ -61,14 +61,29 @@ final class Router {
         return RetryPolicy.FAST.withinSeconds(timeoutS).await(condition::getAsBoolean);
     }
 
-    /** Creates the namespace and the uplink unless they fit the plan. Returns whether it did, which removes all ports. */
-    boolean create(RouterPlan plan) throws IOException {
+    /** Returns the slot that an existing router has, or 0. A recovered cluster state may have forgotten it. */
+    int existingSlot() {
+        String found = namespace.exists() ? Links.aliases(namespace).getOrDefault(RouterNames.UPLINK, "") : "";
+        return found.isEmpty() ? 0 : Integer.parseInt(found.substring(found.indexOf(',') + 1));
+    }
+
+    /**
+     * Creates the namespace and the uplink unless they fit the plan.
+     *
+     * @param inUse whether guests are connected, which a new namespace would cut off
+     */
+    void create(RouterPlan plan, boolean inUse) throws IOException {
         String wanted = plan.subnet() + "," + plan.own().slot();
         if (identity == null && namespace.exists()) {
             Links.attempt(() -> identity = Links.aliases(namespace).get(RouterNames.UPLINK));
         }
         if (wanted.equals(identity)) {
-            return false;
+            return;
+        }
+        if (inUse) {
+            throw new NetworkException(
+                    "its router " + namespace.name() + " is damaged or has other addresses than the cluster state."
+                            + " Stop the VMs of the cluster network on this host, and start them again");
         }
         removeNamespace(names);
         forget();
@@ -88,7 +103,6 @@ final class Router {
                 "rule add iif " + RouterNames.TUNNEL + " lookup " + RouterPlan.ARRIVALS,
                 "link set " + RouterNames.UPLINK + " alias " + wanted);
         identity = wanted;
-        return true;
     }
 
     /** During a migration packets take detours, and may return to the router that sent them. */

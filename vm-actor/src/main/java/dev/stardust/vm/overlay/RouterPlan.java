@@ -2,6 +2,7 @@ package dev.stardust.vm.overlay;
 
 import static dev.stardust.vm.network.Subnet.text;
 
+import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.RouterEntry;
@@ -22,6 +23,7 @@ import java.util.TreeMap;
  * @param attached the addresses of the VMs that have a port on this router
  * @param held the addresses of the sleeping VMs, whose packets wait
  * @param handedTo the target host of each address whose migration the cluster state does not show yet
+ * @param nodes the IPv4 addresses and ports of all nodes, including those without a router
  */
 record RouterPlan(
         ClusterSubnet subnet,
@@ -30,7 +32,8 @@ record RouterPlan(
         List<NetworkMember> members,
         Set<Integer> attached,
         Set<Integer> held,
-        Map<Integer, String> handedTo) {
+        Map<Integer, String> handedTo,
+        Set<HostAddress> nodes) {
     /** Marks the routes of a plan, so that a restarted node can list them. */
     static final int PROTOCOL = 83;
 
@@ -64,9 +67,8 @@ record RouterPlan(
         Map<String, RouterEntry> peers = new TreeMap<>(routers);
         peers.remove(self);
         peers.values()
-                .removeIf(peer -> own().problem() != null
-                        || peer.problem() != null
-                        || (peer.publicKey() != null) != isEncrypted());
+                .removeIf(peer ->
+                        own().lacksTunnel() || peer.lacksTunnel() || (peer.publicKey() != null) != isEncrypted());
         return peers;
     }
 

@@ -2,8 +2,8 @@ package dev.stardust.vm.overlay;
 
 import static dev.stardust.vm.network.Subnet.text;
 
+import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.catalog.NetworkMember;
-import dev.stardust.vm.catalog.RouterEntry;
 import dev.stardust.vm.network.EgressRule;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.overlay.RouterPlan.Backend;
@@ -63,10 +63,9 @@ final class RouterRules {
         sources();
         chainsOfPorts();
         Collection<String> nodes = table.elements("set", "nodes", "ipv4_addr . inet_service");
-        for (RouterEntry host : plan.routers().values()) {
-            for (int i = 0; host.address() != null && i < RouterPlan.NODE_PORTS; i++) {
-                nodes.add(host.address() + " . " + (host.port() - i));
-            }
+        for (HostAddress node : plan.nodes()) {
+            IntStream.range(0, RouterPlan.NODE_PORTS)
+                    .forEach(i -> nodes.add(node.host() + " . " + (node.httpPort() + i)));
         }
         for (NetworkMember vm : plan.members()) {
             vm.settings().networks().forEach(network -> table.elements("set", "net_" + network, "ipv4_addr")

@@ -7,6 +7,8 @@ import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.NetworkNamespace;
 import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -22,6 +24,10 @@ final class Tunnel {
     /** The port of VXLAN inside WireGuard. */
     static final int INNER_PORT = 4789;
 
+    // The VXLAN device and the other end of the veth, if the router's tunnel is a veth: see createBehindVeth.
+    private static final String VXLAN = "vxlan";
+    private static final String VETH_END = "tunnel-end";
+
     private static final int VNI = 21_316;
     private static final int VXLAN_BYTES = 50;
     private static final int WIREGUARD_BYTES = 80;
@@ -36,6 +42,7 @@ final class Tunnel {
     private String shape;
 
     private Map<String, RouterEntry> peers;
+    private boolean sharesMachine;
 
     Tunnel(RouterNames names) {
         this.names = names;
@@ -82,12 +89,29 @@ final class Tunnel {
         peers = null;
     }
 
+    /** Makes the next {@link #apply} replace the tunnel if wireguard-go has exited. Returns whether it has. */
+    boolean checkWireGuard() {
+        boolean lost = publicKey != null
+                && shape != null
+                && shape.endsWith(publicKey)
+                && !router.open(() -> Files.readString(Path.of("/proc/thread-self/net/dev")))
+                        .contains(names.wireGuard());
+        if (lost) {
+            forget();
+        }
+        return lost;
+    }
+
     /** Returns whether the device was replaced or removed, which has deleted its routes. */
     boolean apply(RouterPlan plan) {
         RouterEntry own = plan.own();
-        String wanted = plan.routers().size() == 1 || own.problem() != null
-                ? ""
-                : own.address() + ":" + own.port() + "," + (plan.isEncrypted() ? own.publicKey() : "plain");
+        if (!plan.routers().equals(peers)) {
+            sharesMachine =
+                    !plan.isEncrypted() && plan.peers().values().stream().anyMatch(Tunnel::isOnThisMachine);
+        }
+        String kind = plan.isEncrypted() ? own.publicKey() : sharesMachine ? "shared" : "plain";
+        String wanted =
+                plan.routers().size() == 1 || own.lacksTunnel() ? "" : own.address() + ":" + own.port() + "," + kind;
         if (shape == null) {
             Map<String, String> links = Links.aliases(router);
             boolean lostWireGuard = plan.isEncrypted() && !links.containsKey(names.wireGuard());
@@ -113,7 +137,9 @@ final class Tunnel {
 
     /** wireguard-go exits when its device is deleted. */
     static void remove(RouterNames names) {
-        Links.remove(names.namespace(), List.of("link del " + RouterNames.TUNNEL, "link del " + names.wireGuard()));
+        Links.remove(
+                names.namespace(),
+                List.of("link del " + RouterNames.TUNNEL, "link del " + VXLAN, "link del " + names.wireGuard()));
     }
 
     private void create(RouterPlan plan, String alias) {
@@ -127,6 +153,12 @@ final class Tunnel {
                     router,
                     "address add " + inner + "/32 dev " + names.wireGuard(),
                     device + vxlan + inner + " dstport " + INNER_PORT);
+        } else if (sharesMachine) {
+            Links.ip(
+                    Links.HOST,
+                    "link add name " + VXLAN + " netns " + router.name() + vxlan + own.address() + " dstport "
+                            + own.port());
+            createBehindVeth(device);
         } else {
             Links.ip(Links.HOST, device + " netns " + router.name() + vxlan + own.address() + " dstport " + own.port());
         }
@@ -134,6 +166,9 @@ final class Tunnel {
             if (plan.isEncrypted()) {
                 configureWireGuard(plan);
                 Links.ip(router, "link set " + names.wireGuard() + " up");
+            }
+            if (sharesMachine) {
+                Links.ip(router, "link set " + VXLAN + " up", "link set " + VETH_END + " up");
             }
             Links.ip(
                     router,
@@ -147,6 +182,24 @@ final class Tunnel {
                             + e.getMessage(),
                     e);
         }
+    }
+
+    private static boolean isOnThisMachine(RouterEntry peer) {
+        try {
+            InetAddress address = InetAddress.getByName(peer.address());
+            return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
+        } catch (IOException e) {
+            throw new NetworkException("cannot list the host's addresses: " + e.getMessage(), e);
+        }
+    }
+
+    /**
+     * Within one machine the kernel hands a packet straight to the other VXLAN device, together with the route and the
+     * connection that the sending router attached to it. The packet would loop. Passing through a veth removes both.
+     */
+    private void createBehindVeth(String addTunnel) {
+        Links.ip(router, addTunnel + " type veth peer name " + VETH_END);
+        Links.join(router, VETH_END, VXLAN);
     }
 
     private void createWireGuard(RouterEntry own) {
@@ -186,14 +239,17 @@ final class Tunnel {
             configureWireGuard(plan);
             links.add("link set " + names.wireGuard() + " mtu " + (plan.pathMtu() - WIREGUARD_BYTES));
         }
-        links.add("link set " + RouterNames.TUNNEL + " mtu " + (plan.pathMtu() - overhead(plan.isEncrypted())));
+        for (String device :
+                sharesMachine ? List.of(RouterNames.TUNNEL, VETH_END, VXLAN) : List.of(RouterNames.TUNNEL)) {
+            links.add("link set " + device + " mtu " + (plan.pathMtu() - overhead(plan.isEncrypted())));
+        }
         for (RouterEntry peer : plan.peers().values()) {
             String inner = text(plan.subnet().wireGuard(peer.slot()));
             if (plan.isEncrypted()) {
                 links.add("route replace " + inner + " dev " + names.wireGuard());
             }
             destinations.add("fdb replace " + RouterNames.mac(plan.subnet().router(peer.slot())) + " dev "
-                    + RouterNames.TUNNEL + " dst "
+                    + (sharesMachine ? VXLAN : RouterNames.TUNNEL) + " dst "
                     + (plan.isEncrypted() ? inner : peer.address() + " port " + peer.port()) + " self permanent");
         }
         Links.batch(router, "ip", links);

@@ -44,6 +44,9 @@ final class Uplink {
             if (!catchAll && !sameCluster) {
                 throw new NetworkException("the subnet " + subnet + " overlaps the host's route to " + destination
                         + (device.isEmpty() ? "" : " on " + device)
+                        + (device.startsWith(RouterNames.UPLINKS)
+                                ? ", the router of another cluster (the networks guide shows how to remove it)"
+                                : "")
                         + ". Choose a free subnet with 'stardust cluster set network-subnet SUBNET'");
             }
         }

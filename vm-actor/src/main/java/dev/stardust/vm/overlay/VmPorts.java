@@ -56,7 +56,7 @@ record VmPorts(RouterNames names) {
                     "tuntap add dev " + device + " mode tap vnet_hdr user " + ProcessUser.id(),
                     "link set " + device + " mtu " + mtu + " up",
                     "link set " + outer + " up");
-            Links.batch(Links.HOST, "tc", List.of(redirect(device, outer), redirect(outer, device)));
+            Links.join(Links.HOST, device, outer);
         } else {
             Links.ip(Links.HOST, pair);
         }
@@ -67,11 +67,6 @@ record VmPorts(RouterNames names) {
                 "ntable change name arp_cache dev " + port + " proxy_delay 0 ucast_probes 0 mcast_probes 0 app_probes "
                         + HOLD_S + " queue " + HELD_PACKETS,
                 "link set " + port + " up alias " + vm);
-    }
-
-    private static String redirect(String from, String to) {
-        return "qdisc add dev " + from + " ingress\nfilter add dev " + from
-                + " parent ffff: protocol all u32 match u32 0 0 action mirred egress redirect dev " + to;
     }
 
     void remove(int address) {

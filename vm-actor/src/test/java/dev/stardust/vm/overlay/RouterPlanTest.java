@@ -23,7 +23,7 @@ class RouterPlanTest {
     private static final String TO_B = "via 10.212.224.4 dev tunnel onlink";
 
     private static RouterEntry router(int slot, String key) {
-        return new RouterEntry(slot, "192.0.2." + (slot + 1), 7704, 1500 - slot, key, null, List.of());
+        return new RouterEntry(slot, "192.0.2." + (slot + 1), 7704, 1500 - slot, key, null, List.of(), false);
     }
 
     private static NetworkMember vm(int number, String host, Service service, String ports) {
@@ -39,7 +39,14 @@ class RouterPlanTest {
     private static RouterPlan plan(
             List<NetworkMember> members, Set<Integer> attached, Set<Integer> held, Map<Integer, String> handedTo) {
         return new RouterPlan(
-                SUBNET, "a", Map.of("a", router(0, null), "b", router(1, null)), members, attached, held, handedTo);
+                SUBNET,
+                "a",
+                Map.of("a", router(0, null), "b", router(1, null)),
+                members,
+                attached,
+                held,
+                handedTo,
+                Set.of());
     }
 
     private static RouterPlan plan(List<NetworkMember> members) {
@@ -81,7 +88,7 @@ class RouterPlanTest {
     @Test
     void encryptingHostNeverRoutesToAPlainOne() {
         Map<String, RouterEntry> routers = Map.of("a", router(0, "key"), "b", router(1, "key"), "c", router(2, null));
-        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of());
+        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of());
         assertEquals(Set.of("b"), plan.peers().keySet());
         assertEquals(1499, plan.pathMtu());
     }

@@ -39,6 +39,7 @@ public final class NameServer {
     private static final int DNS_PORT = 53;
     private static final int MAX_QUERY_BYTES = 1_500;
     private static final int IDLE_TIMEOUT_MS = 10_000;
+    private static final long ROUTER_CHECK_MS = 2_000;
     private static final long SAVE_DELAY_MS = 200;
 
     /** The limits on forwarded queries and TCP connections, each of which has a thread. */
@@ -79,6 +80,11 @@ public final class NameServer {
         DatagramSocket echo = router.open(() -> new DatagramSocket(ECHO_PORT));
         Background.shared().run("dns-tcp", () -> repeat(() -> server.accept(tcp)));
         Background.shared().run("echo", () -> repeat(() -> echo(echo)));
+        Background.shared().lane("router-check").every(ROUTER_CHECK_MS, "checking the router", () -> {
+            if (!router.exists()) {
+                System.exit(0);
+            }
+        });
         server.names();
         server.files.replace(
                 server.files.pid(), Long.toString(ProcessHandle.current().pid()));
