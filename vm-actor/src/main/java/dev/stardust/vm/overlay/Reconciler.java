@@ -108,7 +108,7 @@ final class Reconciler {
             publishLater(); // The router's addresses follow from its slot. The commit causes the next call.
             return;
         }
-        String before = problem;
+        boolean hadProblem = problem != null;
         try {
             resolveAddress();
             Picture picture = catalog.now();
@@ -127,7 +127,7 @@ final class Reconciler {
             applied = null;
             router.forget();
         }
-        if (problem != null && !problem.equals(before)) {
+        if (problem != null && !hadProblem) {
             LOG.warn("this host cannot join the cluster network: {}", problem);
         }
         RouterEntry stored = catalog.now().all(Kind.ROUTERS).get(host.id());

@@ -1,5 +1,6 @@
 package dev.stardust.vm.overlay;
 
+import java.util.regex.Pattern;
 import static dev.stardust.vm.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -20,6 +21,8 @@ import java.util.stream.Stream;
 /** The host's side of the link to the router: its interface, its firewall rules and IP forwarding. */
 final class Uplink {
     private static final String FORWARDING = "ipv4/ip_forward";
+
+    private static final Pattern DROPS_BY_DEFAULT = Pattern.compile("(?m)^-P FORWARD DROP$");
 
     private final RouterNames names;
     private String rules = "";
@@ -111,7 +114,7 @@ final class Uplink {
      */
     String passFirewall() {
         String existing = output(List.of("iptables", "-w", "-S", "FORWARD"));
-        if (existing.contains("-P FORWARD DROP")) {
+        if (DROPS_BY_DEFAULT.matcher(existing).find()) {
             exceptions(names)
                     .filter(rule -> !existing.contains(rule))
                     .forEach(rule -> Links.HOST.run(("iptables -w -A " + rule).split(" ")));
