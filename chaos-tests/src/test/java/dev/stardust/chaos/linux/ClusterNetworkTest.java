@@ -206,14 +206,15 @@ class ClusterNetworkTest {
 
             writer.start(hosts.member("node-2").address(), 7000, Integer.MAX_VALUE, 100);
             writer.assertUnharmedBy("the start");
-            Cli.of(user.nodes(), user.at()).runLong("cluster", "secure").ok();
+            hosts.typeOn("node-1", "cluster secure");
             writer.assertUnharmedBy("the switch to TLS");
             LocalCluster.await("the tunnel is encrypted", Operator.LIMIT_MS, () -> hosts.on(
                             "node-1",
                             "nsenter --net=/run/netns/stardust-$(ip -o link | grep -o 'sdu[0-9a-f]*' | cut -c 4-) wg show all latest-handshakes")
                     .lines()
                     .anyMatch(line -> !line.endsWith("\t0")));
-            user.out("run -d --name client --host node-3 --runtime container --net cluster:lan box " + SERVER);
+            hosts.typeOn(
+                    "node-1", "run -d --name client --host node-3 --runtime container --net cluster:lan box " + SERVER);
             ProcessHandle client = ProcessHandle.allProcesses()
                     .filter(process -> process.info()
                             .commandLine()

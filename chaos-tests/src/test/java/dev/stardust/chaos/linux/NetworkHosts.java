@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.net.Network;
@@ -89,6 +90,14 @@ final class NetworkHosts implements AutoCloseable {
     /** Runs a script that must succeed in a host's namespace, and returns its output. */
     String on(String host, String script) {
         return External.run(60, namespaces.get(host).wrap(List.of("sh", "-c", script)));
+    }
+
+    /** Runs a command on a host, whose node accepts it even while the cluster switches to TLS. */
+    void typeOn(String host, String line) {
+        List<String> command = new ArrayList<>(List.of("env"));
+        Cli.of(nodes, member(host)).environment().forEach((name, value) -> command.add(name + "=" + value));
+        command.addAll(Cli.command(List.of(), line.split(" ", -1)));
+        External.run(300, namespaces.get(host).wrap(command));
     }
 
     /** Makes the switch drop a host's larger packets silently. */

@@ -1,6 +1,5 @@
 package dev.stardust.vm.overlay;
 
-import java.util.regex.Pattern;
 import static dev.stardust.vm.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -16,6 +15,7 @@ import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The host's side of the link to the router: its interface, its firewall rules and IP forwarding. */
