@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.bench.density.DensityCommand;
+import dev.stardust.chaos.bench.network.NetworkCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;
 import dev.stardust.chaos.bench.vmm.VmmCommand;
 import java.util.Map;
@@ -22,6 +23,7 @@ public final class Benches {
         all.put("hotplug", new HotplugCommand());
         all.put("memory", new MemoryBenchCommand());
         all.put("migrate", new MigrateCommand());
+        all.put("network", new NetworkCommand());
         all.put("podman", new PodmanCommand());
         all.put("state", new StateCommand());
         all.put("store", new StoreCommand());

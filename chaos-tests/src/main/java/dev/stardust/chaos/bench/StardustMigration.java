@@ -14,8 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /** Benchmarks Stardust's live migration. */
 final class StardustMigration implements MigrationSubject {
@@ -113,19 +111,7 @@ final class StardustMigration implements MigrationSubject {
         at = 1 - at;
         return GuestRunner.kvm().usable()
                 ? moved(result)
-                : moved(result, timeOf("RESUME", at) - timeOf("STOP", 1 - at));
-    }
-
-    /** The time of the VM's latest QEMU event of this type on a host, from the workers' logs. */
-    private long timeOf(String event, int host) throws IOException {
-        Pattern line = Pattern.compile("migration of " + vm + ": " + event + " at (\\d+) us");
-        try (Stream<Path> workers = Files.list(cluster.member(host).data().resolve("workers"))) {
-            return workers.flatMap(
-                            worker -> line.matcher(read(worker.resolve("log"))).results())
-                    .mapToLong(found -> Long.parseLong(found.group(1)))
-                    .max()
-                    .orElseThrow(() -> new IOException("no worker has logged QEMU's " + event + " event for VM " + vm));
-        }
+                : moved(result, QemuPause.us(vm, cluster.member(1 - at), cluster.member(at)));
     }
 
     static Moved moved(JsonNode result) {

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +39,15 @@ public final class ContainerArchive {
      */
     public static Path write(Path file, String config) throws IOException {
         return write(file, config, tar -> {});
+    }
+
+    /** Writes an image that also has these files of this machine, at the same paths and executable. */
+    public static Path withHostFiles(Path file, Collection<Path> hostFiles) throws IOException {
+        return write(file, "{}", tar -> {
+            for (Path hostFile : hostFiles) {
+                put(tar, hostFile.toString().substring(1), PROGRAM, Files.readAllBytes(hostFile));
+            }
+        });
     }
 
     /** Adds entries to the image's layer. */

@@ -1,0 +1,66 @@
+package dev.stardust.chaos.bench.network;
+
+import dev.stardust.chaos.bench.QemuPause;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.report.Summary;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/** Measures the longest gap on one TCP connection to a published port, while its VM migrates between two hosts. */
+final class MigrationPart {
+    private static final String VM = "echo";
+    private static final int PORT = 7007;
+
+    /** The routes of other hosts change after the migration has finished, so a gap can also occur then. */
+    private static final int AFTER_MS = 1000;
+
+    private MigrationPart() {}
+
+    static void measure(BenchCluster cluster, int moves, Report report) throws IOException {
+        report.add("### The gap during a migration");
+        cluster.run("run -d --name %s --host %s --net cluster:bench -p %d:7 %s busybox nc -ll -p 7 -e /bin/cat"
+                .formatted(VM, cluster.node(0).name(), PORT, BenchCluster.IMAGE));
+        String hypervisor =
+                cluster.run("inspect " + VM + " --format {{.hypervisor}}").strip();
+        List<Double> idleGapsMs = new ArrayList<>();
+        List<Double> gapsMs = new ArrayList<>();
+        List<Double> pausesMs = new ArrayList<>();
+        List<Double> excessMs = new ArrayList<>();
+        String host = cluster.node(BenchCluster.CLIENT_HOST).address();
+        try (EchoClient client = EchoClient.connect(new InetSocketAddress(host, PORT))) {
+            for (int move = 0; move < moves; move++) {
+                Member source = cluster.node(move % 2);
+                Member target = cluster.node(1 - move % 2);
+                idleGapsMs.add(client.takeLongestGapMs(AFTER_MS));
+                String pausedUs = cluster.run("migrate " + VM + " --to " + target.name() + " --format {{.pausedUs}}");
+                double gapMs = client.takeLongestGapMs(AFTER_MS);
+                double pauseMs = (hypervisor.equals("qemu")
+                                ? QemuPause.us(VM, source, target)
+                                : Long.parseLong(pausedUs.strip()))
+                        / 1e3;
+                gapsMs.add(gapMs);
+                pausesMs.add(pauseMs);
+                excessMs.add(gapMs - pauseMs);
+            }
+        }
+        cluster.run("rm --force " + VM);
+        ReportTable table = new ReportTable(moves + " moves, hypervisor " + hypervisor, "median ms", "range");
+        row(table, "longest gap in the second before the move", idleGapsMs);
+        row(table, "longest gap during the move and the second after it", gapsMs);
+        row(table, "the guest's pause", pausesMs);
+        row(table, "gap minus pause (goal: at most 60)", excessMs);
+        report.add(table);
+        report.add("The client keeps one connection to a published port of the third host. It sends a byte "
+                + EchoClient.PERIOD_MS + " ms after each echo, and a gap is the time between two echoes. The pause is"
+                + (hypervisor.equals("qemu") ? " from QEMU's timestamps." : " as the source host measured it."));
+    }
+
+    private static void row(ReportTable table, String name, List<Double> ms) {
+        table.row(name, String.format(Locale.ROOT, "%.0f", Summary.of(ms).median()), Ranges.of("%.0f", ms));
+    }
+}
