@@ -1,4 +1,4 @@
-# Four small Linux VMs for the README's first cluster. Each prints the time every ten seconds.
+# Four small Linux VMs for the README's first cluster without root. Each prints the time every ten seconds.
 # Build the image first: stardust image build busybox
 name: app
 vms:

@@ -1,10 +1,12 @@
 # Six Linux VMs for './stardust demo', spread over the hosts. They run on QEMU, so they need no KVM.
 # Build the image first: stardust image build busybox
+# They share a cluster network, which needs root. Without root, the demo puts "web" on a bridge instead.
 #
-# The VM "web" has an address on the hosts' bridge br0 and serves pages. Meanwhile it writes numbered records to its
-# disk and syncs each one. After each write, it drops the page cache and verifies the record from seven writes earlier.
+# The VM "web" serves pages on a published port. Meanwhile it writes numbered records to its disk and syncs each one.
+# After each write, it drops the page cache and verifies the record from seven writes earlier.
 # The page /check shows two numbers: records written, and records that were wrong.
 name: linux
+network: demo
 vms:
   - name: web
     image: busybox
@@ -12,10 +14,8 @@ vms:
     hypervisor: qemu
     spread: true
     fastBoot: {skipNonessential: true}
-    networks:
-      - type: bridged
-        bridge: br0
-    args: stardust.ip=10.71.0.2/24,, norandmaps   # without ASLR, emulation has about half the work
+    ports: ["80:80"]
+    args: norandmaps   # without ASLR, emulation has about half the work
     command:
       - sh
       - -c

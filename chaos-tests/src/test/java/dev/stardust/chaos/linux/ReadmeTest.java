@@ -3,6 +3,7 @@ package dev.stardust.chaos.linux;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.ops.build.CloudKernel;
@@ -31,6 +32,14 @@ class ReadmeTest {
     private static final String PROMPT_START = "[exit code ";
     private static final String PROMPT_END = "]> ";
 
+    /** The form of the first cluster that a test types. */
+    private enum Cluster {
+        NONE,
+        AS_WRITTEN,
+        /** With the file and the commands that the README gives for users other than root. */
+        WITHOUT_NETWORK
+    }
+
     @TempDir
     Path directory;
 
@@ -39,16 +48,23 @@ class ReadmeTest {
 
     @Test
     void firstVmWorksAsWritten() throws Exception {
-        followReadme(false);
+        followReadme(Cluster.NONE);
     }
 
     @Test
     @Tag("soak")
     void firstVmAndFirstClusterWorkAsWritten() throws Exception {
-        followReadme(true);
+        assumeTrue(isRoot(), "not run here: cluster networks need root");
+        followReadme(Cluster.AS_WRITTEN);
     }
 
-    private void followReadme(boolean withCluster) throws Exception {
+    @Test
+    @Tag("soak")
+    void firstClusterWorksWithoutAClusterNetwork() throws Exception {
+        followReadme(Cluster.WITHOUT_NETWORK);
+    }
+
+    private void followReadme(Cluster cluster) throws Exception {
         // The shell has no network, so the packages that 'image build' downloads must be in the cache.
         CloudKernel.newest().download();
 
@@ -71,20 +87,37 @@ class ReadmeTest {
 
             checkRepeatedUpAndDoctor(shell);
 
-            if (withCluster) {
-                for (String command : commands(readme, "A first cluster")) {
-                    type(shell, command);
-                }
-                String ps = outputOf("./stardust ps");
-                assertEquals(4, runningOn(ps, "\\S+").size(), ps);
-                assertEquals(2, runningOn(ps, "node-2").size(), ps);
-                assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
-
-                type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
+            if (cluster != Cluster.NONE) {
+                followFirstCluster(shell, commands(readme, "A first cluster"), cluster);
             }
             shell.send("exit\n");
             assertEquals(0, shell.await(TIMEOUT), shell::shown);
         }
+    }
+
+    private void followFirstCluster(Pty shell, List<String> commands, Cluster form)
+            throws IOException, InterruptedException {
+        outputs.clear();
+        for (String command : commands) {
+            if (form == Cluster.AS_WRITTEN) {
+                type(shell, command);
+            } else if (!command.matches("(curl|./stardust exec) .*")) {
+                type(shell, command.replace("examples/network.yaml", "examples/cluster.yaml"));
+            }
+        }
+        if (form == Cluster.AS_WRITTEN) {
+            assertTrue(outputOf("./stardust exec").lines().anyMatch("app-1"::equals), shell::shown);
+            assertTrue(outputOf("curl http").lines().anyMatch(line -> line.matches("app-[1-4]")), shell::shown);
+        }
+        String ps = outputOf("./stardust ps");
+        assertEquals(4, runningOn(ps, "\\S+").size(), ps);
+        assertEquals(2, runningOn(ps, "node-2").size(), ps);
+        assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
+        type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
+    }
+
+    private static boolean isRoot() {
+        return System.getProperty("user.name").equals("root");
     }
 
     private void checkRepeatedUpAndDoctor(Pty shell) throws IOException, InterruptedException {
@@ -97,7 +130,7 @@ class ReadmeTest {
 
     private Pty startShell() throws IOException {
         List<String> command = new ArrayList<>(List.of("unshare"));
-        if (!System.getProperty("user.name").equals("root")) {
+        if (!isRoot()) {
             command.addAll(List.of("--user", "--map-root-user"));
         }
         command.addAll(List.of("--net", "--pid", "--kill-child", "--mount-proc", "sh", "-ec"));

@@ -68,7 +68,8 @@ final class LinuxPart implements AutoCloseable {
                     kernel.toString(),
                     image.toString(),
                     shown.toString(),
-                    Integer.toString(moves)));
+                    Integer.toString(moves),
+                    (isRoot() ? DemoNetwork.CLUSTER : DemoNetwork.BRIDGE).name()));
             synchronized (this) {
                 show = new ProcessBuilder(command).inheritIO().start();
             }
@@ -102,9 +103,11 @@ final class LinuxPart implements AutoCloseable {
 
     /** A non-root user also needs a user namespace, which the kernel may not allow. */
     private static List<String> namespace() {
-        return System.getProperty("user.name").equals("root")
-                ? List.of("unshare", "--net")
-                : List.of("unshare", "--user", "--map-root-user", "--net");
+        return isRoot() ? List.of("unshare", "--net") : List.of("unshare", "--user", "--map-root-user", "--net");
+    }
+
+    private static boolean isRoot() {
+        return System.getProperty("user.name").equals("root");
     }
 
     private static List<String> jvm() {

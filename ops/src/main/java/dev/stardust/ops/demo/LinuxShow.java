@@ -1,11 +1,12 @@
 package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.file.Tool;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.client.ExecResult;
+import dev.stardust.ops.client.StardustClient;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
@@ -17,11 +18,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The Linux part of the demo: runs six Linux VMs and two test guests on three nodes. One Linux VM serves pages on a
- * bridge and checks its disk while it is migrated repeatedly. This process must be started in its own network
+ * The Linux part of the demo: runs six Linux VMs and two test guests on three nodes. One Linux VM serves pages
+ * and checks its disk while it is migrated repeatedly. This process must be started in its own network
  * namespace.
  */
 public final class LinuxShow {
@@ -32,18 +34,8 @@ public final class LinuxShow {
     private static final int GUEST_TIMEOUT_MS = 180_000;
     private static final String DEPLOYMENT = "examples/linux.yaml";
     private static final String NATIVE_DEPLOYMENT = "examples/native.yaml";
-    private static final String BRIDGE = "br0";
-    private static final String BRIDGE_ADDRESS = "10.71.0.1/24";
-
-    /**
-     * A fixed address. Otherwise the bridge takes a port's address, and the guests' gateway changes as ports come and
-     * go.
-     */
-    private static final String BRIDGE_MAC = "02:53:44:00:00:47";
-
     private static final String NATIVE_NAME = "native-";
     private static final String SERVER = "web";
-    private static final InetSocketAddress SERVER_ADDRESS = new InetSocketAddress("10.71.0.2", 80);
     private static final String PAGE_LINE = "a page of a Linux VM\n";
     private static final int PAGE_BYTES = 8192;
 
@@ -52,6 +44,7 @@ public final class LinuxShow {
 
     private final Steps steps;
     private final int moves;
+    private final DemoNetwork network;
     private final LocalCluster cluster;
     private final ApiClient api;
     private long answered;
@@ -61,13 +54,14 @@ public final class LinuxShow {
 
     /** The guest's disk check: how many records it wrote, and how many it read back incorrectly. */
     private record Check(long records, long wrong) {
-        static Check ask() throws IOException {
-            String[] words = PageClient.get(SERVER_ADDRESS, "/check").strip().split(" ");
+        static Check ask(InetSocketAddress server) throws IOException {
+            String[] words = PageClient.get(server, "/check").strip().split(" ");
             return new Check(Long.parseLong(words[0]), Long.parseLong(words[1]));
         }
     }
 
-    private LinuxShow(Path folder, int portBase, Steps steps, int moves) throws IOException {
+    private LinuxShow(Path folder, int portBase, Steps steps, int moves, DemoNetwork network) throws IOException {
+        this.network = network;
         this.moves = moves;
         this.steps = steps;
         cluster = new LocalCluster(folder);
@@ -79,17 +73,21 @@ public final class LinuxShow {
 
     /**
      * Arguments: directory, first port, first step number, total steps, kernel package, image, result file, number of
-     * migrations.
+     * migrations, {@link DemoNetwork}.
      */
     public static void main(String[] args) throws IOException {
         Steps steps = new Steps(System.out, Integer.parseInt(args[3]), Integer.parseInt(args[2]));
-        LinuxShow show = new LinuxShow(Path.of(args[0]), Integer.parseInt(args[1]), steps, Integer.parseInt(args[7]));
+        LinuxShow show = new LinuxShow(
+                Path.of(args[0]),
+                Integer.parseInt(args[1]),
+                steps,
+                Integer.parseInt(args[7]),
+                DemoNetwork.valueOf(args[8]));
         ShutdownHook.add("clean-up", show.cluster::close);
         // Exit with the parent, which cannot stop this process if it is killed.
         ProcessHandle.current().parent().ifPresent(demo -> {
             var unused = demo.onExit().thenRun(() -> System.exit(1));
         });
-        network();
         show.start();
         show.importImage(Path.of(args[4]), Path.of(args[5]));
         show.deploy();
@@ -98,22 +96,13 @@ public final class LinuxShow {
         System.exit(0);
     }
 
-    private static void network() throws IOException {
-        ip("link", "set", "lo", "up");
-        ip("link", "add", BRIDGE, "address", BRIDGE_MAC, "type", "bridge");
-        ip("addr", "add", BRIDGE_ADDRESS, "dev", BRIDGE);
-        ip("link", "set", BRIDGE, "up");
-    }
-
-    private static void ip(String... words) throws IOException {
-        List<String> command = new ArrayList<>(List.of("ip"));
-        command.addAll(List.of(words));
-        Tool.run("iproute2", "to set up the demo's network", command);
-    }
-
     private void start() throws IOException {
-        steps.begin("Linux: starting three nodes with a bridge in a network namespace of their own");
+        steps.begin("Linux: starting three nodes with " + network.description + " in a network namespace of their own");
+        network.create();
         cluster.form(START_TIMEOUT_MS);
+        if (network == DemoNetwork.CLUSTER) {
+            api.post("/settings/network-subnet", Map.of("value", DemoNetwork.SUBNET));
+        }
         for (JsonNode node : api.get("/nodes")) {
             steps.print(node.path("name").asText() + " can use "
                     + node.path("hypervisors").asText());
@@ -143,8 +132,8 @@ public final class LinuxShow {
     private void deploy() throws IOException {
         steps.begin("Deploying " + DEPLOYMENT + ": six Linux VMs on the hypervisor qemu, which needs no KVM");
         long startedNs = System.nanoTime();
-        deploy(DEPLOYMENT);
-        deploy(NATIVE_DEPLOYMENT);
+        deploy(DEPLOYMENT, network.adapt(read(DEPLOYMENT)));
+        deploy(NATIVE_DEPLOYMENT, read(NATIVE_DEPLOYMENT));
         LocalCluster.await("six Linux VMs are ready", GUEST_TIMEOUT_MS, () -> ready().size() == VMS);
         steps.print(
                 String.format(Locale.ROOT, "all six are ready after %.1f s", (System.nanoTime() - startedNs) / 1e9));
@@ -161,7 +150,7 @@ public final class LinuxShow {
         }
         LocalCluster.await(SERVER + " serves pages and has read its first record back", GUEST_TIMEOUT_MS, () -> {
             try {
-                before = Check.ask();
+                before = Check.ask(network.server());
                 return before.records() > RECORDS_UNREAD;
             } catch (IOException e) {
                 // It does not listen yet.
@@ -170,8 +159,11 @@ public final class LinuxShow {
         });
     }
 
-    private void deploy(String example) throws IOException {
-        String yaml = Files.readString(Installation.home().resolve(example));
+    private static String read(String example) throws IOException {
+        return Files.readString(Installation.home().resolve(example));
+    }
+
+    private void deploy(String example, String yaml) {
         Map<String, String> headers = Map.of("Content-Type", "application/yaml", "X-File-Name", example);
         Jobs.await(api, api.postText("/deployments", yaml, headers), "", state -> {});
     }
@@ -179,10 +171,10 @@ public final class LinuxShow {
     private void move() throws IOException {
         steps.begin(
                 "Migrating " + SERVER + " " + moves + " times in a row while it serves pages and writes to its disk");
-        before = Check.ask();
+        before = Check.ask(network.server());
         long startedNs = System.nanoTime();
         double[] gapsMs = new double[moves];
-        PageClient visitor = new PageClient(SERVER_ADDRESS, "/page", page());
+        PageClient visitor = new PageClient(network.server(), "/page", page());
         try (visitor) {
             for (int move = 0; move < moves; move++) {
                 visitor.takeLongestGapMs();
@@ -208,11 +200,11 @@ public final class LinuxShow {
         answered = visitor.answered();
         failures = visitor.failures();
         double totalS = (System.nanoTime() - startedNs) / 1e9;
-        Check atEnd = Check.ask();
+        Check atEnd = Check.ask(network.server());
         // Wait until every record written during the migrations has been read back.
         LocalCluster.await(SERVER + " checks what it wrote", GUEST_TIMEOUT_MS, () -> {
             try {
-                after = Check.ask();
+                after = Check.ask(network.server());
                 return after.records() > atEnd.records() + RECORDS_UNREAD;
             } catch (IOException e) {
                 return false;
@@ -257,7 +249,7 @@ public final class LinuxShow {
             unread.add("the VM wrote nothing during the migrations");
         }
         List<String> natives = natives();
-        return List.of(
+        List<Claim> claims = new ArrayList<>(List.of(
                 Claim.of(
                         "six Linux VMs are ready, each with one process, and only on its own host",
                         wrong,
@@ -273,7 +265,31 @@ public final class LinuxShow {
                 Claim.of(
                         "two test guests run alongside the Linux VMs",
                         natives.size() == NATIVE ? List.of() : List.of("running: " + natives),
-                        String.join(", ", natives)));
+                        String.join(", ", natives))));
+        if (network == DemoNetwork.CLUSTER) {
+            claims.add(reachableByName(placed));
+        }
+        return claims;
+    }
+
+    private Claim reachableByName(Map<String, String> placed) {
+        String claim = "a Linux VM on another host reaches the migrated VM by its name";
+        Optional<String> client = placed.keySet().stream()
+                .filter(vm -> !placed.get(vm).equals(placed.get(SERVER)))
+                .findFirst();
+        if (client.isEmpty()) {
+            return Claim.of(claim, List.of("no Linux VM is ready on another host"), "");
+        }
+        Member node = cluster.members().get(0);
+        String url = "http://" + SERVER + "/page";
+        ExecResult fetched = StardustClient.of(node.address() + ":" + node.portBase(), cluster.tokenFile())
+                .exec(client.get(), "wget", "-qO-", url);
+        return Claim.of(
+                claim,
+                fetched.stdout().equals(page())
+                        ? List.of()
+                        : List.of("wget failed: " + fetched.stderr().strip()),
+                client.get() + " on " + placed.get(client.get()) + " fetched " + url + " from " + placed.get(SERVER));
     }
 
     private String nextHost() {
