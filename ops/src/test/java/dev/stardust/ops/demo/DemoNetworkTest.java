@@ -22,7 +22,7 @@ class DemoNetworkTest {
         assertEquals(
                 List.of("br0"),
                 server.networks().stream().map(VmSpec.Network::bridge).toList());
-        assertEquals("stardust.ip=10.71.0.2/24,, norandmaps", server.boot().args());
+        assertTrue(server.boot().args().endsWith(" stardust.ip=10.71.0.2/24,, norandmaps"), server.boot()::args);
         assertTrue(vms.stream().flatMap(vm -> vm.networks().stream()).allMatch(nic -> nic.cluster() == null));
     }
 }

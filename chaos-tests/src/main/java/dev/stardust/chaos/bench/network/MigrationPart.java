@@ -1,5 +1,8 @@
 package dev.stardust.chaos.bench.network;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.bench.QemuPause;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
@@ -37,12 +40,10 @@ final class MigrationPart {
                 Member source = cluster.node(move % 2);
                 Member target = cluster.node(1 - move % 2);
                 idleGapsMs.add(client.takeLongestGapMs(AFTER_MS));
-                String pausedUs = cluster.run("migrate " + VM + " --to " + target.name() + " --format {{.pausedUs}}");
+                String output = cluster.run("migrate " + VM + " --to " + target.name() + " -o json");
                 double gapMs = client.takeLongestGapMs(AFTER_MS);
-                double pauseMs = (hypervisor.equals("qemu")
-                                ? QemuPause.us(VM, source, target)
-                                : Long.parseLong(pausedUs.strip()))
-                        / 1e3;
+                double pauseMs =
+                        (hypervisor.equals("qemu") ? QemuPause.us(VM, source, target) : pausedUs(output)) / 1e3;
                 gapsMs.add(gapMs);
                 pausesMs.add(pauseMs);
                 excessMs.add(gapMs - pauseMs);
@@ -58,6 +59,15 @@ final class MigrationPart {
         report.add("The client keeps one connection to a published port of the third host. It sends a byte "
                 + EchoClient.PERIOD_MS + " ms after each echo, and a gap is the time between two echoes. The pause is"
                 + (hypervisor.equals("qemu") ? " from QEMU's timestamps." : " as the source host measured it."));
+    }
+
+    /** The command prints each round, and then the result. */
+    private static long pausedUs(String output) throws IOException {
+        try (MappingIterator<JsonNode> values =
+                new ObjectMapper().readerFor(JsonNode.class).readValues(output)) {
+            List<JsonNode> all = values.readAll();
+            return all.get(all.size() - 1).required("pausedUs").asLong();
+        }
     }
 
     private static void row(ReportTable table, String name, List<Double> ms) {
