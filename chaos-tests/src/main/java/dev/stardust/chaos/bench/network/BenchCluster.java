@@ -30,7 +30,7 @@ record BenchCluster(Tunnel tunnel, LocalCluster nodes, List<Namespace> hosts) {
 
     private static final int PORT_BASE = 7700;
 
-    /** Enough for the reservations of {@link ChangePart}, whose VMs never start. */
+    /** Enough for the reservations of {@link ChangePart}, whose containers exit at once. */
     private static final String MEMORY_MIB = "131072";
 
     static BenchCluster start(Tunnel tunnel, Teardown teardown) throws IOException {

@@ -50,8 +50,8 @@ final class ChangePart {
         row(table, "from the start of `deploy`", few.fromCommandMs, many.fromCommandMs);
         report.add(table);
         report.add("All addresses are on one network. Each host runs one idle test guest. The other addresses belong to"
-                + " deployed VMs whose kernel file is missing, so they are placed but never run. A change deploys one"
-                + " more such VM. It is written when the leader appends it to its Raft log. It is complete when"
+                + " containers whose command has exited, which keep their addresses. A change deploys one"
+                + " more such container. It is written when the leader appends it to its Raft log. It is complete when"
                 + " `nft monitor` has shown the address in all three routers, and `ip monitor` has shown its route on"
                 + " the two other hosts.");
     }
@@ -82,7 +82,7 @@ final class ChangePart {
             int count = Math.min(BATCH, addresses - members);
             String name = "from-" + members;
             cluster.run("deploy --detach " + deploymentFile(name, count));
-            awaitFailed(name, count);
+            awaitExit(name, count);
             members += count;
         }
         Times times = new Times(new ArrayList<>(), new ArrayList<>());
@@ -114,7 +114,7 @@ final class ChangePart {
             String address =
                     cluster.run("inspect " + vm + " --format {{.address}}").strip();
             List<AddressMonitor> monitors = new ArrayList<>(routes.values());
-            // A host has no route to its own VM while the VM does not run.
+            // A host has a route to its own container only while that runs.
             monitors.remove(routes.get(
                     cluster.run("inspect " + vm + " --format {{.host}}").strip()));
             monitors.addAll(firewalls.values());
@@ -127,7 +127,7 @@ final class ChangePart {
             times.fromWriteMs.add((lastNs - log.writtenNs()) / 1e6);
             times.fromCommandMs.add((lastNs - startNs) / 1e6);
         }
-        awaitFailed(name, 1);
+        awaitExit(name, 1);
         cluster.run("deployment rm --force " + name);
     }
 
@@ -139,17 +139,18 @@ final class ChangePart {
     private Path deploymentFile(String name, int count) throws IOException {
         return cluster.deploymentFile(
                 name,
-                List.of("{name: %s, count: %d, memory: 8MiB, kernel: %s, networks: [{type: cluster, name: bench}]}"
-                        .formatted(name, count, cluster.file("missing-kernel"))));
+                List.of(("{name: %s, count: %d, memory: 32MiB, runtime: container, image: %s, command: [/bin/true],"
+                                + " networks: [{type: cluster, name: bench}]}")
+                        .formatted(name, count, BenchCluster.IMAGE)));
     }
 
-    private void awaitFailed(String deployment, int count) {
-        LocalCluster.await("the VMs of " + deployment + " have failed to start", BenchCluster.TIMEOUT_MS, () -> {
+    private void awaitExit(String deployment, int count) {
+        LocalCluster.await("the VMs of " + deployment + " have exited", BenchCluster.TIMEOUT_MS, () -> {
             keepQuiet();
             return count
                     == cluster.run("ps -a --filter deployment=" + deployment + " --format {{.state}}")
                             .lines()
-                            .filter("failed"::equals)
+                            .filter("stopped"::equals)
                             .count();
         });
     }

@@ -86,9 +86,7 @@ public final class NetworkCommand implements Callable<Integer> {
     private void measure(BenchCluster cluster, Teardown teardown, Report report) throws IOException {
         report.add("## Three hosts in network namespaces, "
                 + (cluster.tunnel() == Tunnel.WIREGUARD ? "with TLS and encryption" : "without TLS"));
-        if (parts.contains(Part.CONTAINERS) || parts.contains(Part.VMS) || parts.contains(Part.MIGRATION)) {
-            cluster.importImage(parts.contains(Part.VMS) || parts.contains(Part.MIGRATION));
-        }
+        cluster.importImage(parts.contains(Part.VMS) || parts.contains(Part.MIGRATION));
         if (parts.contains(Part.CONTAINERS) || parts.contains(Part.VMS)) {
             ThroughputPart throughput =
                     new ThroughputPart(cluster, HandMadeNetwork.create(cluster, teardown), rounds, seconds);
