@@ -35,13 +35,14 @@ class PortableGcTest {
     @Test
     void aCollectionRunsHooksAndReturnsMemory() throws Exception {
         pair.run("-d", "--name", "littered", "busybox", "sleep", "1000").ok();
-        pair.shell("littered", "dd if=/dev/zero of=/dev/shm/garbage bs=1M count=64");
+        pair.shell("littered", "dd if=/dev/zero of=/dev/shm/garbage bs=1M count=96");
         addHook("littered", "broken", "exit 3");
         addHook("littered", "free", "rm /dev/shm/garbage");
         assertEquals(Map.of("broken", "ok", "free", "ok"), statuses(json("gc init littered")));
 
         JsonNode result = json("gc collect littered --timeout 1m");
         assertEquals(Map.of("broken", "failed", "free", "ok"), statuses(result.path("runtimes")));
+        // Up to 26 MiB stay: the guest reports only whole blocks of 2 MiB, and the collection itself touches memory.
         assertReclaimed(40, result);
         assertEquals(result.path("collection"), json("gc stats littered").path("last"));
         assertTrue(
