@@ -130,6 +130,12 @@ static void begin_system(void) {
     reboot(RB_DISABLE_CAD); /* Ctrl-Alt-Del now sends a signal. */
 }
 
+static bool configures_resolved(void) {
+    struct address address;
+    const char *wanted = cmdline_word("stardust.ip");
+    return wanted != NULL && network_parse(wanted, &address) && resolver_configures_resolved(&address);
+}
+
 static bool boot_own(char **arguments, char **variables) {
     mounts_begin();
     begin_console();
@@ -154,7 +160,7 @@ static bool boot_own(char **arguments, char **variables) {
     bool other = init != NULL && *init == '/';
     if (!other) {
         begin_system();
-    } else if (persistent_is_wanted()) {
+    } else if (persistent_is_wanted() || configures_resolved()) {
         mounts_run();
     }
     if (persistent_is_wanted()) {

@@ -117,7 +117,10 @@ bool network_parse(const char *text, struct address *address) {
     good = good && (gateway == NULL || *gateway == 0 || parse_address(gateway, &address->gateway));
     char *server;
     while (good && (server = strsep(&rest, ",")) != NULL) {
-        if (*server != 0) {
+        if (*server >= 'a' && *server <= 'z') {
+            good = rest == NULL && server[strspn(server, "abcdefghijklmnopqrstuvwxyz.")] == 0 && strchr(server, '.') != NULL
+                && snprintf(address->domain, sizeof address->domain, "%s", server) < (int)sizeof address->domain;
+        } else if (*server != 0) {
             good = address->name_server_count < MAX_NAME_SERVERS
                 && parse_address(server, &address->name_servers[address->name_server_count++]);
         }

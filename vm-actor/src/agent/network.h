@@ -16,6 +16,7 @@ struct address {
     uint32_t gateway;
     uint32_t name_servers[MAX_NAME_SERVERS];
     int name_server_count;
+    char domain[32]; /* the search domain for systemd-resolved, or empty */
 };
 
 /* Sets up loopback and the address from stardust.ip=. Waits until the address is configured or a timeout expires. */
@@ -33,7 +34,7 @@ void network_renew(const struct frame *frame);
 
 /* Changes the hardware addresses alone. The interfaces stay up and keep their addresses and routes. */
 void network_set_macs(const struct frame *frame);
-/* Parses ADDRESS/PREFIX,GATEWAY,SERVER...; the gateway and the servers are optional. */
+/* Parses ADDRESS/PREFIX,GATEWAY,SERVER...,DOMAIN; only the address is required. */
 bool network_parse(const char *text, struct address *address);
 
 /* Whether that loopback port accepts a TCP connection. */

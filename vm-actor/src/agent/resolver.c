@@ -174,8 +174,31 @@ static void write_servers(void) {
     put(path, O_TRUNC, given ? given_servers : text);
 }
 
+bool resolver_configures_resolved(const struct address *address) {
+    return *address->domain != 0 && address->name_server_count > 0 && access("/lib/systemd/systemd-resolved", X_OK) == 0;
+}
+
+/* Without a DHCP client, resolved learns of no name server. Without a search domain, it sends no single-label name there. */
+static void configure_resolved(void) {
+    char text[SERVERS_BYTES];
+    char server[ADDRESS_BYTES];
+    show(own.name_servers[0], server);
+    snprintf(text, sizeof text, "[Resolve]\nDNS=%s\nDomains=%s\n", server, own.domain);
+    mkdir("/run/systemd", 0755);
+    mkdir("/run/systemd/resolved.conf.d", 0755);
+    bool written = put("/run/systemd/resolved.conf.d/stardust.conf", O_TRUNC, text);
+    if (written && access("/run/systemd/resolve/stub-resolv.conf", F_OK) == 0 && fork() == 0) {
+        execl("/bin/systemctl", "systemctl", "--no-block", "try-restart", "systemd-resolved", NULL);
+        _exit(1);
+    }
+}
+
 void resolver_write(const struct address *address) {
+    bool same = own.name_servers[0] == address->name_servers[0] && strcmp(own.domain, address->domain) == 0;
     own = *address;
+    if (!same && getpid() != 1 && resolver_configures_resolved(&own)) {
+        configure_resolved();
+    }
     resolver_write_again();
 }
 

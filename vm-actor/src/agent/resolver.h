@@ -1,4 +1,4 @@
-/* Writes the name resolution files /etc/resolv.conf and /etc/hosts. */
+/* Writes the name resolution files /etc/resolv.conf and /etc/hosts, and the settings of systemd-resolved. */
 #ifndef STARDUST_RESOLVER_H
 #define STARDUST_RESOLVER_H
 
@@ -6,6 +6,8 @@
 
 /* Writes both files for that address, if the root is writable. */
 void resolver_write(const struct address *address);
+/* Whether the agent configures systemd-resolved for that address, which needs /run to be mounted. */
+bool resolver_configures_resolved(const struct address *address);
 /* Writes /etc/hostname, if the root is writable. */
 void resolver_write_name(const char *name);
 /* Adds an entry for /etc/hosts. The address `host-gateway` means the default gateway. Returns false and sets errno on failure. */

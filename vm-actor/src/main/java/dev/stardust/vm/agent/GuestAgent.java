@@ -299,7 +299,7 @@ public final class GuestAgent implements AutoCloseable {
      * Gives a clone its own network addresses.
      *
      * @param macs the MAC addresses of its Ethernet interfaces, in order
-     * @param address for the first interface: {@code ADDRESS/PREFIX,GATEWAY,SERVER} or {@code dhcp}
+     * @param address for the first interface: {@code ADDRESS/PREFIX,GATEWAY,SERVER[,DOMAIN]} or {@code dhcp}
      */
     public CompletionStage<Void> newNetwork(List<String> macs, String address) {
         return done(NEW_NETWORK, withMacs(new AgentFields().add(AgentFields.TEXT, address), macs));

@@ -115,8 +115,14 @@ public final class VmNetworks {
                 : address(find(spec, index, driver));
     }
 
-    private static String address(GuestNic nic) {
-        return nic.address() == null ? GuestAddresses.DHCP : nic.address() + "," + nic.gateway() + "," + nic.gateway();
+    private String address(GuestNic nic) {
+        if (nic.address() == null) {
+            return GuestAddresses.DHCP;
+        }
+        boolean onCluster = nic.index() == 0
+                && cluster.filter(service -> service.isAttached(nic.vm())).isPresent();
+        return nic.address() + "," + nic.gateway() + "," + nic.gateway()
+                + (onCluster ? "," + ClusterInterface.SEARCH_DOMAIN : "");
     }
 
     /** Returns the interfaces that the host has created for a VM. */
@@ -129,7 +135,7 @@ public final class VmNetworks {
                 : new GuestAddresses(
                         nics.stream().map(GuestNic::mac).toList(),
                         address(nics.get(0)),
-                        nics.stream().skip(1).collect(Collectors.toMap(GuestNic::mac, VmNetworks::address)));
+                        nics.stream().skip(1).collect(Collectors.toMap(GuestNic::mac, this::address)));
     }
 
     /** Removes the host's side of the interfaces that the spec does not attach. */
