@@ -26,6 +26,8 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -39,6 +41,9 @@ final class Rollout {
 
     /** The most VMs and bytes that fit in one transaction, with a margin for the rollout's own entry. */
     private static final int MAX_STEPS = 2_000;
+
+    /** A transaction has at most 4,096 operations: six for each of these VMs, and one for each stored step. */
+    private static final int UNDO_VMS = 300;
 
     private static final int MAX_BYTES = 950_000;
 
@@ -355,20 +360,27 @@ final class Rollout {
         return new Change<>(List.of(), ops, null);
     }
 
+    /** Returns the transactions that delete those new VMs for which {@link #undo} has no capacity. */
+    Stream<Function<Picture, Change<Void>>> beforeUndo() {
+        List<Step> added = steps.stream().filter(step -> step.before() == null).toList();
+        return IntStream.iterate(UNDO_VMS, from -> from < added.size(), from -> from + UNDO_VMS)
+                .mapToObj(from -> added.subList(from, Math.min(added.size(), from + UNDO_VMS)))
+                .map(batch -> now -> new Change<>(List.of(), deleteAdded(now, batch), null));
+    }
+
+    private static List<Op> deleteAdded(Picture now, List<Step> steps) {
+        return steps.stream()
+                .filter(step -> step.before() == null && step.in(now).isPresent())
+                .flatMap(step -> Stream.of(
+                                Kind.VMS, Kind.MEMORIES, Kind.PLACEMENTS, Kind.GUARDS, Kind.ADDRESSES, Kind.SERVING)
+                        .map(kind -> kind.delete(step.vm())))
+                .toList();
+    }
+
     /** Deletes the new VMs and the new revision, and finishes the rollout. */
     Change<Void> undo(Picture now) {
         List<Op> ops = new ArrayList<>(finish(now).then());
-        for (Step step : steps) {
-            if (step.before() == null && step.in(now).isPresent()) {
-                ops.add(Kind.VMS.delete(step.vm()));
-                ops.add(Kind.MEMORIES.delete(step.vm()));
-                ops.add(Kind.PLACEMENTS.delete(step.vm()));
-                ops.add(Kind.GUARDS.delete(step.vm()));
-                Stream.of(Kind.ADDRESSES, Kind.SERVING)
-                        .filter(kind -> now.find(kind, step.vm()).isPresent())
-                        .forEach(kind -> ops.add(kind.delete(step.vm())));
-            }
-        }
+        ops.addAll(deleteAdded(now, steps));
         if (!deployment.isEmpty()) {
             ops.add(
                     entry.previousSize() == null

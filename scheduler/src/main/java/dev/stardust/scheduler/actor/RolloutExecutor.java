@@ -107,7 +107,7 @@ final class RolloutExecutor {
         return completion;
     }
 
-    private static CompletionStage<Void> each(Stream<Step> steps, Function<Step, CompletionStage<Void>> work) {
+    private static <T> CompletionStage<Void> each(Stream<T> steps, Function<T, CompletionStage<Void>> work) {
         return CompletableFuture.allOf(
                 steps.map(step -> work.apply(step).toCompletableFuture()).toArray(CompletableFuture[]::new));
     }
@@ -541,6 +541,7 @@ final class RolloutExecutor {
         Stream<Step> written = rollout.rewritten().stream()
                 .filter(step -> step.change().kind() != VmChange.Kind.RESTART || !rollout.isDeferred(step));
         return each(written, this::revertEntry)
+                .thenCompose(done -> each(rollout.beforeUndo(), batch -> writer.write("removing the new VMs", batch)))
                 .thenCompose(done -> why.isEmpty()
                         ? writer.write("removing the new VMs", rollout::undo)
                         : writer.write("rolling back", picture -> rollout.rollBack(picture, why.get()))
