@@ -20,6 +20,7 @@ import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
@@ -170,6 +171,15 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
 
     private static void requireFree(Picture picture, VmEntry wanted, String host, PortForward port) {
         picture.vms().forEach((name, other) -> {
+            if (other.spec().clusterInterface().stream()
+                    .flatMap(cluster -> cluster.ports().stream())
+                    .anyMatch(taken -> taken.key().equals(PublishedPort.key(port)))) {
+                throw refused(
+                        ErrorCode.CONFLICT,
+                        wanted,
+                        "VM " + name + " already publishes port " + port.hostPort()
+                                + " on a cluster network. Choose another port");
+            }
             boolean here = picture.find(Kind.PLACEMENTS, name)
                     .filter(place -> place.host().equals(host))
                     .isPresent();

@@ -209,6 +209,18 @@ final class ResizeTest {
     }
 
     @Test
+    void aPortOfTheClusterNetworkIsTakenOnEveryHost() {
+        VmSpec owner = DeploymentSpec.parse(
+                        "f", "{name: o, network: n, vms: [{name: owner, ports: ['8080:80,mode=host']}]}")
+                .vms()
+                .get(0);
+        write(Kind.VMS.put("owner", VmEntry.of(owner, ResolvedSpec.of(owner, Picture.EMPTY, null), "shop", "")));
+        VmSpec.Network published = new VmSpec.Network(null, null, 1500, 0, PortForward.parse("8080:80"));
+        assertRefused(
+                "VM owner already publishes port 8080", () -> reserve(DeviceEdits.addNetwork(vm().spec(), published)));
+    }
+
+    @Test
     void aChangeIsRefusedAfterAConcurrentOneAndDuringAMigration() {
         Resize stale = Resize.of(vm(), vm().resized(vm().spec().sized(2, 256)), 30, null);
         resize(vm().spec().sized(1, 512));
