@@ -32,6 +32,10 @@ final class JsonSchemas {
         ObjectNode fields = run.withObjectProperty("properties");
         fields.set("host", type("string").put("description", "the host to run the VM on"));
         fields.set("remove", type("boolean").put("description", "whether to remove the VM when it exits"));
+        fields.set(
+                "disconnected",
+                type("boolean")
+                        .put("description", "whether to refuse a snapshot or bundle that has a network interface"));
         named.set(RUN, run);
         // A bundle provides the VM's name, and a new disk may be empty.
         named.set("BundleRunSpec", run.deepCopy().without("required"));

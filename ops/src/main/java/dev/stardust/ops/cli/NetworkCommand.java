@@ -24,14 +24,22 @@ final class NetworkCommand {
 
     /** Refuses options that came with cluster networks if the node is older, because it would ignore them. */
     static void requireSupport(ApiClient client, String options) {
+        if (!isSupported(client)) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "the node at " + client.address() + " is too old for " + options + ": upgrade the node");
+        }
+    }
+
+    static boolean isSupported(ApiClient client) {
         try {
             client.ask(Networks.LIST, null);
+            return true;
         } catch (CliException e) {
-            throw e.exitCode() != CliException.NOT_FOUND
-                    ? e
-                    : new CliException(
-                            CliException.REFUSED,
-                            "the node at " + client.address() + " is too old for " + options + ": upgrade the node");
+            if (e.exitCode() != CliException.NOT_FOUND) {
+                throw e;
+            }
+            return false;
         }
     }
 

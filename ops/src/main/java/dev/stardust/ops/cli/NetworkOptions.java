@@ -67,6 +67,13 @@ final class NetworkOptions {
         return networks.contains("none");
     }
 
+    /** Makes the node refuse {@code --net none} for a copy that has an interface. An older node cannot check that. */
+    void addDisconnected(ApiClient client, Map<String, Object> vm) {
+        if (disconnected() && NetworkCommand.isSupported(client)) {
+            vm.put("disconnected", true);
+        }
+    }
+
     /** Builds the {@code networks} field from the values of {@code --net} and {@code -p}. */
     static List<Map<String, Object>> networks(List<String> networks, List<String> ports, boolean ofImage) {
         if (networks.contains("none")) {

@@ -313,6 +313,9 @@ final class RunCommand implements Callable<Integer> {
         }
         Map<String, Object> vm = common(false);
         put(vm, "base", base);
+        if (base != null) {
+            network.addDisconnected(client, vm);
+        }
         put(vm, "kernel", absolute(kernel));
         put(vm, "initrd", absolute(initrd));
         if (!modules.isEmpty()) {
@@ -365,6 +368,7 @@ final class RunCommand implements Callable<Integer> {
         ofImage.addVolumesTo(vm);
         Consumer<ApiClient> start = client -> {
             HostDirectoryPlacement.choose(client, vm);
+            network.addDisconnected(client, vm);
             print(bundle.run(client, word, vm, ofImage.secrets()));
         };
         if (alone || !node.isKnown()) {

@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -43,12 +44,39 @@ public final class CopyNetworks {
         return source.networksOfCopy(SpecParser.parseOne(vm).vms().get(0));
     }
 
-    /** If the saved VM is on the cluster network, adds the interfaces that the request omits. */
+    /** Adds the interfaces and their settings that the request omits. */
     static void complete(Picture picture, ObjectNode vm, ResolvedSpec saved) {
-        ClusterInterface cluster = saved.clusterInterface().orElse(null);
-        if (cluster == null) {
-            return;
+        saved.clusterInterface().ifPresent(cluster -> completeCluster(picture, vm, saved, cluster));
+        JsonNode first = vm.path("networks").path(0);
+        if (!saved.networks().isEmpty() && first.path("type").asText("nat").equals("nat")) {
+            inherit(first, saved.networks().get(0), !first.has("type") && !first.has("limit"));
         }
+    }
+
+    /** Refuses {@code --net none} for a copy that would have an interface. */
+    static void requireNone(ResolvedSpec saved) {
+        if (!saved.attachedNetworks().isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "a copy has the network interfaces of its original: omit --net none"
+                            + (saved.clusterInterface().isPresent()
+                                            && saved.networks().size() == 1
+                                    ? ". To isolate it, use --net cluster:NAME with a new name, and --egress none"
+                                    : ""));
+        }
+    }
+
+    /** A file lists its VMs' networks, so that a second copy of it does not join those of the first. */
+    static void requireListed(VmSpec entry, ResolvedSpec resolved) {
+        if (entry.networks().isEmpty() && resolved.clusterInterface().isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + entry.name() + " starts from " + entry.base()
+                            + ", which was saved on a cluster network: add 'network: NAME' to the file");
+        }
+    }
+
+    private static void completeCluster(Picture picture, ObjectNode vm, ResolvedSpec saved, ClusterInterface cluster) {
         JsonNode given = vm.path("networks");
         boolean onlyPorts =
                 given.size() == 1 && given.path(0).size() == 1 && given.path(0).has("ports") && !vm.has("ports");

@@ -95,6 +95,10 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                                                     ? here
                                                     : hostName))
                                     .toList();
+                            for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
+                                CopyNetworks.requireListed(
+                                        spec.vms().get(i), entries.get(i).spec());
+                            }
                             List<DiskResize> resizes =
                                     deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);
                             if (resizes.stream()

@@ -36,7 +36,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
     private static final String RUN_MEMORY = "128MiB";
 
     /**
-     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host} and {@code remove}.
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove} and {@code disconnected}.
      *
      * @param moment an unregistered snapshot to start from, or null
      */
@@ -50,6 +50,8 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         vm.remove("host");
         boolean passes = vm.path("remove").asBoolean();
         vm.remove("remove");
+        boolean disconnected = vm.path("disconnected").asBoolean();
+        vm.remove("disconnected");
         if (!vm.has("memory") && !vm.has("base")) {
             vm.put("memory", RUN_MEMORY);
         }
@@ -59,7 +61,12 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         return node.get().catalog().current().thenCompose(picture -> {
             Optional.ofNullable(moment)
                     .or(() -> picture.find(Kind.SNAPSHOTS, vm.path("base").asText()))
-                    .ifPresent(source -> CopyNetworks.complete(picture, vm, source.spec()));
+                    .ifPresent(source -> {
+                        if (disconnected) {
+                            CopyNetworks.requireNone(source.spec());
+                        }
+                        CopyNetworks.complete(picture, vm, source.spec());
+                    });
             return run(vm, host, passes, moment, job);
         });
     }

@@ -93,7 +93,7 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
         ResolvedSpec clone = source.another(sourceName, name);
         return source.inheritedBy(
                 VmEntry.builder()
-                        .spec(networks == null ? clone : clone.withNetworks(networks))
+                        .spec(networks == null ? clone : SnapshotEntry.connect(clone, networks))
                         .host(host)
                         .build(),
                 field -> false);

@@ -62,7 +62,13 @@ public record VmRestorer(Supplier<Member> node, VmStarter starter, VmService vms
                                 kept,
                                 why.orElse(null),
                                 earlierVm,
-                                why.isPresent() ? null : note(snapshot, name, source)));
+                                why.isPresent()
+                                        ? null
+                                        : note(
+                                                snapshot,
+                                                name,
+                                                source,
+                                                restored.apply(picture.vms().get(vm)))));
                     }));
         });
     }
@@ -90,7 +96,10 @@ public record VmRestorer(Supplier<Member> node, VmStarter starter, VmService vms
                 : spec.withFolders(vm.spec().extras().folders());
     }
 
-    private static String note(SnapshotEntry snapshot, String requested, String source) {
+    private static String note(SnapshotEntry snapshot, String requested, String source, VmEntry restored) {
+        if (snapshot.ran() && restored.spec().memory() == null) {
+            return "It boots from the saved disks, because the saved network interfaces do not fit its current cluster network settings.";
+        }
         if (!requested.equals(source)) {
             return "Its memory comes from snapshot " + source + ".";
         }

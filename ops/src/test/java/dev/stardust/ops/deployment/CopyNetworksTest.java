@@ -1,7 +1,9 @@
 package dev.stardust.ops.deployment;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -24,6 +26,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -120,6 +123,49 @@ class CopyNetworksTest {
                     assertThrows(ClusterException.class, () -> settings(WEB, fields), fields)
                             .code());
         }
+    }
+
+    @Test
+    void natReplacesAClusterNetworkWithoutEgressRules() throws BundleException {
+        ResolvedSpec packed = PackedVm.ofJson(
+                        PackedVm.of(saved("networks: [{type: cluster, name: n}]"), "", true)
+                                .json(),
+                        "b")
+                .vm();
+        ResolvedSpec.Nic nic = copy(packed, "copy", "{'networks': [{'type': 'nat', 'ports': ['81:80']}]}")
+                .get(0);
+        assertEquals(
+                List.of("nat", ClusterInterface.DEFAULT_MTU, 1),
+                List.of(nic.label(), nic.mtu(), nic.ports().size()));
+        assertEquals("cluster", packed.networks().get(0).label());
+
+        ResolvedSpec running =
+                packed.toBuilder().memory("memory").state("state").base("s").build();
+        assertEquals("memory", SnapshotEntry.connect(running, packed.networks()).memory());
+        assertNull(SnapshotEntry.connect(running, List.of(nic)).memory());
+    }
+
+    @Test
+    void newPortsKeepTheMtuAndLimitOfANatInterface() {
+        ResolvedSpec nat = saved("networks: [{type: nat, mtu: 1400, limit: 5Mbit}]");
+        ResolvedSpec.Nic nic =
+                copy(nat, "copy", "{'networks': [{'ports': ['81:80']}]}").get(0);
+        assertEquals(List.of(1400, 5), List.of(nic.mtu(), nic.limitMbits()));
+    }
+
+    @Test
+    void aCopyNeverJoinsANetworkThatWasNotRequested() {
+        assertThrows(ClusterException.class, () -> CopyNetworks.requireNone(WEB));
+        CopyNetworks.requireNone(saved("memory: 32MiB"));
+
+        VmSpec entry = DeploymentSpec.parse("f", "{name: staging, vms: [{name: web, base: s}]}")
+                .vms()
+                .get(0);
+        String refusal = assertThrows(
+                        ClusterException.class,
+                        () -> CopyNetworks.requireListed(entry, snapshot(WEB).begin(entry)))
+                .getMessage();
+        assertTrue(refusal.contains("add 'network: NAME'"), refusal);
     }
 
     @Test

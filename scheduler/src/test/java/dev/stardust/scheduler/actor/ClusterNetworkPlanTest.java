@@ -16,6 +16,7 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
@@ -26,6 +27,7 @@ import dev.stardust.vm.spec.DeploymentSpec;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ClusterNetworkPlanTest {
@@ -51,7 +53,7 @@ class ClusterNetworkPlanTest {
 
     private void host(String name, int level, String networkProblem) {
         HostEntry entry =
-                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2, true, level);
+                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1 << 20, 2, null, false, 2, true, level);
         ObjectNode stored = ((ObjectNode) Json.tree(entry)).put("networkProblem", networkProblem);
         write(Kind.HOSTS.put(name, Json.read(stored.toString(), HostEntry.class)), Kind.ALIVE.put(name, "boot"));
     }
@@ -126,6 +128,35 @@ class ClusterNetworkPlanTest {
                             .networks(),
                     saved);
         }
+    }
+
+    @Test
+    void aRestoreNeitherJoinsNorLeavesANetwork() {
+        List<ResolvedSpec> specs = Stream.of("networks: [{type: cluster, name: n}]", "ports: [80:80]", "cpus: 1")
+                .map(ClusterNetworkPlanTest::resolved)
+                .toList();
+        for (ResolvedSpec other : specs.subList(1, 3)) {
+            VmEntry member = VmEntry.builder().spec(specs.get(0)).build();
+            assertEquals(
+                    member.spec().networks(), member.back(other, "s").spec().networks());
+            VmEntry former = VmEntry.builder().spec(other).build();
+            assertEquals(other.networks(), former.back(specs.get(0), "s").spec().networks());
+        }
+    }
+
+    @Test
+    void theLargestDeployCanBeUndone() {
+        host("a", HostEntry.LEVEL, null);
+        DeploymentPlan plan = plan("{name: shop, network: n, vms: [{name: web, count: 1000, memory: 16MiB}]}", null);
+        Rollout rollout = plan.rollout("r");
+        assertTrue(apply(plan.change(rollout)));
+        assertEquals(1000, NetworkMember.all(picture()).size());
+        Stream.concat(rollout.beforeUndo(), Stream.of(rollout::undo)).forEach(step -> {
+            Change<Void> change = step.apply(picture());
+            assertTrue(change.then().size() <= 4096, "the cluster state refuses larger transactions");
+            assertTrue(apply(change));
+        });
+        assertEquals(List.of(), NetworkMember.all(picture()));
     }
 
     @Test

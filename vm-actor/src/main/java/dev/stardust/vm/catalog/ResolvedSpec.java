@@ -314,9 +314,7 @@ public record ResolvedSpec(
 
         /** Returns the interface as {@code run --net} names it. */
         public String label() {
-            return cluster != null
-                    ? "cluster:" + String.join(",", cluster.networks())
-                    : usesNat() ? "nat" : "bridge:" + bridge;
+            return cluster != null ? cluster.label() : usesNat() ? "nat" : "bridge:" + bridge;
         }
 
         /** Returns this interface with the addresses that a host assigned. */

@@ -264,7 +264,19 @@ public record SnapshotEntry(
                     "which has " + spec.cpus().count() + " CPUs ("
                             + spec.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
-        return began.withNetworks(networksOfCopy(wanted));
+        return connect(began, networksOfCopy(wanted));
+    }
+
+    /**
+     * Returns a copy with the result of {@link #networksOfCopy}. It boots if it leaves the cluster network, because the saved
+     * guest is configured for that network. Internal: not part of the supported API.
+     */
+    public static ResolvedSpec connect(ResolvedSpec copy, List<ResolvedSpec.Nic> networks) {
+        ResolvedSpec connected = copy.withNetworks(networks);
+        return copy.clusterInterface().isPresent()
+                        && connected.clusterInterface().isEmpty()
+                ? connected.booting()
+                : connected;
     }
 
     /**
@@ -280,22 +292,35 @@ public record SnapshotEntry(
             ResolvedSpec.Nic nic = ResolvedSpec.Nic.of(network);
             int index = nics.size();
             if (index >= spec.networks().size()
-                    || !Objects.equals(nic.bridge(), spec.networks().get(index).bridge())
-                    || nic.usesNat() != spec.networks().get(index).usesNat()
-                    || nic.mtu() != spec.networks().get(index).mtu()) {
+                    || !canReplace(nic, spec.networks().get(index))) {
                 break;
             }
             ClusterInterface saved = spec.networks().get(index).cluster();
-            nics.add(saved == null ? nic : nic.joining(nic.cluster().inheriting(saved)));
+            nics.add(nic.cluster() == null ? nic : nic.joining(nic.cluster().inheriting(saved)));
         }
         if (nics.size() != wanted.networks().size()
                 || nics.size() != spec.networks().size()) {
             throw refused(
                     wanted,
                     "whose networks are " + words(spec.networks())
-                            + ": omit 'networks' or list the same networks (ports may differ)");
+                            + spec.clusterInterface()
+                                    .map(
+                                            cluster -> " with the MTU "
+                                                    + spec.networks().get(0).mtu()
+                                                    + (cluster.egress() == null ? "" : " and egress rules")
+                                                    + ": join a cluster network with that MTU, and list the same further networks")
+                                    .orElse(": omit 'networks' or list the same networks (ports may differ)"));
         }
         return nics;
+    }
+
+    /** NAT can replace a cluster network, which needs root, unless that would drop egress rules. */
+    private static boolean canReplace(ResolvedSpec.Nic wanted, ResolvedSpec.Nic saved) {
+        boolean mayUseNat =
+                saved.usesNat() || (saved.cluster() != null && saved.cluster().egress() == null);
+        return Objects.equals(wanted.bridge(), saved.bridge())
+                && (wanted.usesNat() ? mayUseNat : !saved.usesNat())
+                && wanted.mtu() == saved.mtu();
     }
 
     private List<ResolvedSpec.Nic> networksOfClone(String name) {

@@ -64,15 +64,19 @@ final class SpecRestore {
     /** The guest cannot see the settings of its cluster network, so a restore does not bring back old ports or egress rules. */
     private static ResolvedSpec keepingMembership(ResolvedSpec vm, ResolvedSpec saved) {
         boolean limited = vm.clusterInterface().map(ClusterInterface::egress).isPresent();
-        if (limited && (saved.clusterInterface().isEmpty() || saved.networks().size() > 1)) {
-            // The saved guest has an interface that would bypass the rules, so it boots without that interface.
-            return saved.booting()
-                    .withNetworks(vm.networks())
-                    .withExtras(saved.booting()
-                            .extras()
-                            .withShape(saved.extras().shape().withAttached(Shape.network(0), true)));
+        if (vm.clusterInterface().isPresent() != saved.clusterInterface().isPresent()
+                || (limited && saved.networks().size() > 1)) {
+            // The saved interfaces would change the VM's membership or bypass its rules, so it boots with its own.
+            Shape shape = saved.extras().shape();
+            for (int i = 0; i < Math.max(vm.networks().size(), saved.networks().size()); i++) {
+                String device = Shape.network(i);
+                shape = shape.withAttached(device, vm.extras().shape().isAttached(device));
+            }
+            ResolvedSpec booting = saved.booting();
+            return booting.withNetworks(vm.networks())
+                    .withExtras(booting.extras().withShape(shape));
         }
-        if (vm.clusterInterface().isEmpty() || saved.clusterInterface().isEmpty()) {
+        if (vm.clusterInterface().isEmpty()) {
             return saved;
         }
         List<ResolvedSpec.Nic> nics = new ArrayList<>(saved.networks());

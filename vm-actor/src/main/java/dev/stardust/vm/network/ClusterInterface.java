@@ -71,6 +71,11 @@ public record ClusterInterface(
                 egress == null ? original.egress : egress);
     }
 
+    /** Returns the interface as {@code run --net} names it. A bundle's interface has no networks yet. */
+    public String label() {
+        return networks.isEmpty() ? "cluster" : "cluster:" + String.join(",", networks);
+    }
+
     /** Returns the parsed {@link #egress}; empty if all traffic is allowed, and if none is. */
     public List<EgressRule> egressRules() {
         return egress == null

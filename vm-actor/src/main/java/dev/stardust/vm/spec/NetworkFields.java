@@ -78,6 +78,9 @@ final class NetworkFields {
             if (egress != null && !interfaces.isEmpty()) {
                 vm.error("egress", "a nat or bridged interface would bypass it: remove that interface, or 'egress'");
             }
+            if (vm.has("dns")) {
+                vm.error("dns", "a VM on a cluster network needs the cluster's name server: remove 'dns'");
+            }
             clusterPorts.addAll(ports);
             clusterPorts.forEach(port -> file.publish(vm, port.key(), true));
             List<String> names = Stream.concat(

@@ -126,6 +126,7 @@ class NetworkFieldsTest {
         for (String[] refused : new String[][] {
             {"aliases: [x]", "needs a cluster network"},
             {"egress: none", "needs a cluster network"},
+            {joined + ", dns: [192.0.2.1]", "needs the cluster's name server"},
             {"count: 2, ports: [80:80]", "put them on a cluster network"},
             {"egress: none, networks: [{type: cluster, name: n}, {type: nat}]", "would bypass it"},
             {"networks: [{type: cluster}]", "missing required field for 'type: cluster'"},
