@@ -36,8 +36,13 @@ public final class DatagramSize {
         if (address.isLoopbackAddress()) {
             return StreamTransport.DEFAULT_MTU_BYTES; // All nodes are on this host.
         }
+        return payload(mtuAt(address, mtu));
+    }
+
+    /** Returns the path MTU, or that of the interface with this address if it is smaller. Internal: not part of the supported API. */
+    public static int mtuAt(InetAddress address, int pathMtu) throws IOException {
         NetworkInterface own = NetworkInterface.getByInetAddress(address);
-        return payload(own == null ? mtu : Math.min(mtu, own.getMTU()));
+        return own == null ? pathMtu : Math.min(pathMtu, own.getMTU());
     }
 
     static int payload(int mtu) {

@@ -4,7 +4,6 @@ import dev.stardust.chunk.file.Tool;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.overlay.Routers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -34,7 +33,7 @@ public final class RouterRemoval {
         }
         try {
             if (!runWrapped(hostId.get(), wrap)) {
-                ClusterNetwork.remove(hostId.get());
+                Routers.remove(hostId.get());
             }
         } catch (IOException e) {
             throw new UncheckedIOException("cannot remove the router of " + hostId.get(), e);
@@ -75,6 +74,6 @@ public final class RouterRemoval {
 
     /** Argument: the host's id. */
     public static void main(String[] args) throws IOException {
-        ClusterNetwork.remove(args[0]);
+        Routers.remove(args[0]);
     }
 }

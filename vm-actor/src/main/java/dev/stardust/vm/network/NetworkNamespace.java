@@ -40,18 +40,26 @@ public record NetworkNamespace(String name) implements CommandRunner {
     public <T> T open(Opener<T> opener) {
         int own = Libc.open("/proc/thread-self/ns/net", OpenFlags.READ_ONLY);
         try {
-            int other = Libc.open(file().toString(), OpenFlags.READ_ONLY);
+            enter();
             try {
-                enter(other);
                 return opener.open();
             } finally {
-                Libc.C.close(other);
                 enter(own);
             }
         } catch (IOException | NativeException e) {
             throw new NetworkException("cannot use the network namespace " + name + ": " + e.getMessage(), e);
         } finally {
             Libc.C.close(own);
+        }
+    }
+
+    /** Moves this thread into the namespace for good. */
+    public void enter() {
+        int namespace = Libc.open(file().toString(), OpenFlags.READ_ONLY);
+        try {
+            enter(namespace);
+        } finally {
+            Libc.C.close(namespace);
         }
     }
 

@@ -77,6 +77,9 @@ public final class ClusterNetwork implements AutoCloseable {
     private final Reconciler reconciler;
     private final ServiceReporter service;
     private final Lane lane = Background.shared().lane("cluster-network");
+    /** A lane of its own, so that a slow update of the router does not delay a wake. */
+    private final Lane wakeLane = Background.shared().lane("cluster-network-wake");
+
     private final AtomicBoolean changed = new AtomicBoolean();
     private final Map<Integer, Long> wokenNs = new ConcurrentHashMap<>();
 
@@ -116,11 +119,6 @@ public final class ClusterNetwork implements AutoCloseable {
         return missing.isEmpty()
                 ? Optional.empty()
                 : Optional.of("packages are missing. Install " + String.join(", ", missing) + ", and restart the node");
-    }
-
-    /** Removes the router of a host whose node and VMs have exited. Call it in the host's network namespace. */
-    public static void remove(String hostId) throws IOException {
-        Router.remove(RouterNames.of(hostId));
     }
 
     public ServiceReporter service() {
@@ -395,17 +393,14 @@ public final class ClusterNetwork implements AutoCloseable {
     private void markHeld(String vm) {
         Optional.ofNullable(reconciler.attached.get(vm)).ifPresent(reconciler.held::add);
         if (wakePoll == null) {
-            wakePoll = lane.every(WAKE_POLL_MS, "checking for packets to sleeping VMs", this::wakeOnDemand);
+            wakePoll = wakeLane.every(WAKE_POLL_MS, "checking for packets to sleeping VMs", this::wakeOnDemand);
         }
     }
 
     private void wakeOnDemand() {
-        synchronized (this) {
-            if (reconciler.held.isEmpty()) {
-                wakePoll.cancel();
-                wakePoll = null;
-                return;
-            }
+        if (reconciler.held.isEmpty()) {
+            stopPollIfIdle();
+            return;
         }
         Set<Integer> waiting = reconciler.router().ports.waiting();
         wokenNs.entrySet()
@@ -418,6 +413,13 @@ public final class ClusterNetwork implements AutoCloseable {
                 wake.accept(vm);
             }
         });
+    }
+
+    private synchronized void stopPollIfIdle() {
+        if (reconciler.held.isEmpty() && wakePoll != null) {
+            wakePoll.cancel();
+            wakePoll = null;
+        }
     }
 
     /** Delivers the packets that have waited for a VM. */
@@ -508,6 +510,7 @@ public final class ClusterNetwork implements AutoCloseable {
     @Override
     public void close() {
         lane.shutdown();
+        wakeLane.shutdown();
         service.close();
         synchronized (this) {
             closed = true;

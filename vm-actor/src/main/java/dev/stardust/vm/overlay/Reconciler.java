@@ -2,6 +2,7 @@ package dev.stardust.vm.overlay;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ClusterSubnet;
@@ -17,7 +18,6 @@ import dev.stardust.vm.network.PublishedPort;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
-import java.net.NetworkInterface;
 import java.net.UnknownHostException;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -205,8 +205,7 @@ final class Reconciler {
                 throw new IOException(
                         "its address " + host.address() + " is not IPv4. Bind the node to an IPv4 address");
             }
-            NetworkInterface device = NetworkInterface.getByInetAddress(own);
-            mtu = device == null ? host.mtu() : Math.min(host.mtu(), device.getMTU());
+            mtu = DatagramSize.mtuAt(own, host.mtu());
             address = own.getHostAddress();
         }
     }

@@ -1,7 +1,5 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.OpenFlags;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -12,9 +10,6 @@ import java.util.concurrent.Future;
 
 /** A named network namespace in which a test can run programs and threads. */
 final class Netns implements AutoCloseable {
-    private static final long SYS_SETNS = 308;
-    private static final long CLONE_NEWNET = 0x4000_0000;
-
     private final ProcessRunner runner = new ProcessRunner();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final String name;
@@ -45,12 +40,7 @@ final class Netns implements AutoCloseable {
     /** Runs the work on a temporary thread inside the namespace. */
     <T> Future<T> start(Callable<T> work) {
         return threads.submit(() -> {
-            int fd = Libc.open("/run/netns/" + name, OpenFlags.READ_ONLY);
-            try {
-                Libc.check(Libc.C.syscall(SYS_SETNS, fd, CLONE_NEWNET, 0, 0, 0, 0), "setns");
-            } finally {
-                Libc.C.close(fd);
-            }
+            new NetworkNamespace(name).enter();
             return work.call();
         });
     }
