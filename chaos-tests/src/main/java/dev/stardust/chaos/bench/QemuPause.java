@@ -15,7 +15,12 @@ public final class QemuPause {
 
     /** Returns the pause of the VM's latest migration between these nodes, in microseconds. */
     public static long us(String vm, Member source, Member target) throws IOException {
-        return latestUs(vm, "RESUME", target) - latestUs(vm, "STOP", source);
+        return resumedUs(vm, target) - latestUs(vm, "STOP", source);
+    }
+
+    /** Returns when the VM last resumed on this node after a migration, in microseconds since 1970. */
+    public static long resumedUs(String vm, Member target) throws IOException {
+        return latestUs(vm, "RESUME", target);
     }
 
     private static long latestUs(String vm, String event, Member node) throws IOException {

@@ -6,9 +6,12 @@ import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.time.Instant;
+import java.util.Comparator;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BinaryOperator;
 
 /** Exchanges single bytes with an echo server over one connection, and records the longest gap between echoes. */
 final class EchoClient implements AutoCloseable {
@@ -18,11 +21,16 @@ final class EchoClient implements AutoCloseable {
     private static final int START_MS = 120_000;
 
     private final Lane lane = Background.shared().lane("echo-client");
-    private final AtomicLong longestGapNs = new AtomicLong();
+    private final AtomicReference<Gap> longest = new AtomicReference<>(Gap.NONE);
     private Socket socket;
     private int sequence;
     private volatile long lastEchoNs;
     private volatile IOException failure;
+
+    /** The time between two echoes, and the wall clock's time of the second. */
+    record Gap(double ms, Instant end) {
+        private static final Gap NONE = new Gap(0, Instant.EPOCH);
+    }
 
     private EchoClient() {}
 
@@ -63,7 +71,9 @@ final class EchoClient implements AutoCloseable {
             while (!socket.isClosed()) {
                 exchange();
                 long nowNs = System.nanoTime();
-                longestGapNs.accumulateAndGet(nowNs - lastEchoNs, Math::max);
+                longest.accumulateAndGet(
+                        new Gap((nowNs - lastEchoNs) / 1e6, Instant.now()),
+                        BinaryOperator.maxBy(Comparator.comparingDouble(Gap::ms)));
                 lastEchoNs = nowNs;
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PERIOD_MS));
             }
@@ -78,13 +88,13 @@ final class EchoClient implements AutoCloseable {
      *
      * @throws IOException if the connection broke
      */
-    double takeLongestGapMs(int waitMs) throws IOException {
+    Gap takeLongestGap(int waitMs) throws IOException {
         long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
         LocalCluster.await("an echo arrives", START_MS, () -> failure != null || lastEchoNs - endNs > 0);
         if (failure != null) {
             throw new IOException("the connection to the migrating VM broke: " + failure.getMessage(), failure);
         }
-        return longestGapNs.getAndSet(0) / 1e6;
+        return longest.getAndSet(Gap.NONE);
     }
 
     private void closeSocket() {

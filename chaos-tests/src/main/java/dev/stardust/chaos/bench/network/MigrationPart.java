@@ -10,6 +10,8 @@ import dev.stardust.chaos.report.Summary;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -34,19 +36,29 @@ final class MigrationPart {
         List<Double> gapsMs = new ArrayList<>();
         List<Double> pausesMs = new ArrayList<>();
         List<Double> excessMs = new ArrayList<>();
+        List<Double> beforeMs = new ArrayList<>();
+        List<Double> afterMs = new ArrayList<>();
         String host = cluster.node(BenchCluster.CLIENT_HOST).address();
         try (EchoClient client = EchoClient.connect(new InetSocketAddress(host, PORT))) {
             for (int move = 0; move < moves; move++) {
                 Member source = cluster.node(move % 2);
                 Member target = cluster.node(1 - move % 2);
-                idleGapsMs.add(client.takeLongestGapMs(AFTER_MS));
+                idleGapsMs.add(client.takeLongestGap(AFTER_MS).ms());
                 String output = cluster.run("migrate " + VM + " --to " + target.name() + " -o json");
-                double gapMs = client.takeLongestGapMs(AFTER_MS);
+                EchoClient.Gap gap = client.takeLongestGap(AFTER_MS);
+                double gapMs = gap.ms();
                 double pauseMs =
                         (hypervisor.equals("qemu") ? QemuPause.us(VM, source, target) : pausedUs(output)) / 1e3;
                 gapsMs.add(gapMs);
                 pausesMs.add(pauseMs);
                 excessMs.add(gapMs - pauseMs);
+                if (hypervisor.equals("qemu")) {
+                    double after =
+                            (ChronoUnit.MICROS.between(Instant.EPOCH, gap.end()) - QemuPause.resumedUs(VM, target))
+                                    / 1e3;
+                    afterMs.add(after);
+                    beforeMs.add(gapMs - pauseMs - after);
+                }
             }
         }
         cluster.run("rm --force " + VM);
@@ -55,6 +67,10 @@ final class MigrationPart {
         row(table, "longest gap during the move and the second after it", gapsMs);
         row(table, "the guest's pause", pausesMs);
         row(table, "gap minus pause (goal: at most 60)", excessMs);
+        if (!afterMs.isEmpty()) {
+            row(table, "of that, before the pause", beforeMs);
+            row(table, "of that, after the guest has resumed", afterMs);
+        }
         report.add(table);
         report.add("The client keeps one connection to a published port of the third host. It sends a byte "
                 + EchoClient.PERIOD_MS + " ms after each echo, and a gap is the time between two echoes. The pause is"
