@@ -14,6 +14,7 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.ops.launch.NodeProcess;
+import dev.stardust.ops.local.LocalNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,8 +26,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * Node processes in a lab machine, and the {@code stardust} command outside it. The cluster has the images
- * {@code busybox} and {@code dense}. It starts with one node, because an idle node takes much of the lab's only CPU.
+ * Node processes in a lab machine, and the {@code stardust} command outside it. The cluster has the image
+ * {@code busybox}, and with {@link Layout#GROWING} also {@code dense}.
  */
 final class KvmCluster implements AutoCloseable {
     static final String FIRST = "node-1";
@@ -35,17 +36,32 @@ final class KvmCluster implements AutoCloseable {
     /** Wall-clock time for one command or condition. It is generous because the lab's own clock runs slower. */
     static final Duration LIMIT = Duration.ofMinutes(10);
 
-    private static final int POLL_MS = 3_000;
+    private static final int POLLS = 200;
     private static final int FORM_MS = 300_000;
     private static final String EXITED = "the node exited with";
 
     private final Path directory;
     private final Path console;
+    private final Layout layout;
     private List<Member> nodes;
     private Path token;
     private Path workingDirectory;
     private LabHost lab;
     private boolean hasSecondNode;
+
+    /** The nodes that a step starts with. */
+    enum Layout {
+        /** One node until {@link #addSecondNode}, because an idle node takes much of the lab's only CPU. */
+        GROWING(LIMIT),
+        /** Two nodes. With three, their requests to each other time out. */
+        PAIR_WITH_TLS(LIMIT.multipliedBy(3));
+
+        private final Duration limit;
+
+        Layout(Duration limit) {
+            this.limit = limit;
+        }
+    }
 
     /** A condition that is polled. */
     interface Condition {
@@ -56,7 +72,8 @@ final class KvmCluster implements AutoCloseable {
      * @param directory an empty directory for temporary files
      * @param console the file that receives the lab's kernel log
      */
-    KvmCluster(Path directory, Path console) {
+    KvmCluster(Path directory, Path console, Layout layout) {
+        this.layout = layout;
         this.directory = directory;
         this.console = console;
     }
@@ -68,7 +85,17 @@ final class KvmCluster implements AutoCloseable {
         lab = LabHost.start(
                 directory, console, data, nodes.stream().map(Member::portBase).toList());
         workingDirectory = lab.shared();
-        startNode(nodes.get(0), "member");
+        if (layout == Layout.GROWING) {
+            startNode(nodes.get(0), "member");
+        } else {
+            for (Member node : nodes) {
+                launch(node);
+            }
+            for (Member node : nodes) {
+                awaitState(node, "member");
+            }
+            awaitAllAlive();
+        }
     }
 
     /** Starts the node {@link #SECOND} and joins it to the cluster, unless that was done before. */
@@ -80,8 +107,33 @@ final class KvmCluster implements AutoCloseable {
         }
     }
 
-    /** Workers inherit JAVA_TOOL_OPTIONS from their node. */
+    /** Stops a node cleanly and starts it again. Its workers keep running. */
+    void restartNode(String name) throws IOException, InterruptedException {
+        lab.shell("kill $(grep -sl %s /proc/[0-9]*/cmdline | xargs grep -sl /lab/%s | cut -d / -f 3)"
+                .formatted(LocalNode.NODE_MAIN, name));
+        await(name + " has exited", () -> log(name).contains(EXITED));
+        startNode(
+                nodes.stream()
+                        .filter(node -> node.name().equals(name))
+                        .findFirst()
+                        .orElseThrow(),
+                "member");
+        awaitAllAlive();
+    }
+
+    private void awaitAllAlive() throws IOException, InterruptedException {
+        await(
+                "all hosts are alive",
+                () -> cli("node ls --format {{.state}}").lines().allMatch("alive"::equals));
+    }
+
     private void startNode(Member node, String state) throws IOException, InterruptedException {
+        launch(node);
+        awaitState(node, state);
+    }
+
+    /** Workers inherit JAVA_TOOL_OPTIONS from their node. */
+    private void launch(Member node) throws IOException {
         List<String> arguments = new ArrayList<>(List.of("--data", "/lab/" + node.name(), "--name", node.name()));
         arguments.addAll(List.of("--port-base", Integer.toString(node.portBase()), "--token-file", "/lab/token"));
         // The lab's one CPU copies the last pages more slowly than any real host.
@@ -89,8 +141,15 @@ final class KvmCluster implements AutoCloseable {
         String command = quoted(NodeProcess.builder(arguments).command());
         lab.shell("{ JAVA_TOOL_OPTIONS='%s' setsid %s; echo %s $?; } >/lab/%s.log 2>&1 &"
                 .formatted(LabHost.JAVA_OPTIONS, command, EXITED, node.name()));
+    }
+
+    private String log(String node) throws IOException {
+        return lab.shell("/lab/busybox cat /lab/" + node + ".log");
+    }
+
+    private void awaitState(Member node, String state) throws IOException, InterruptedException {
         await(node.name() + " is " + state, () -> {
-            String log = lab.shell("/lab/busybox cat /lab/" + node.name() + ".log");
+            String log = log(node.name());
             ToolException.require(!log.contains(EXITED), node.name() + " did not start: " + log);
             return log.contains("listens on") && stateOf(node).equals(state);
         });
@@ -104,15 +163,26 @@ final class KvmCluster implements AutoCloseable {
         try (Teardown teardown = new Teardown()) {
             LocalCluster local = teardown.add(new LocalCluster(data, List.of("--hypervisor", "qemu")));
             int ports = LocalCluster.freePortBase(2);
-            Member first = local.add(1, ports);
+            local.add(1, ports);
+            if (layout == Layout.PAIR_WITH_TLS) {
+                local.add(2, ports);
+            }
             local.form(FORM_MS);
-            nodes = List.of(first, local.add(2, ports));
+            if (layout == Layout.GROWING) {
+                local.add(2, ports);
+            }
+            nodes = local.members();
             token = local.tokenFile();
             workingDirectory = directory;
             cli("image build busybox");
-            cli(
-                    "image import --name " + DensityWalk.NAME,
-                    DaxImage.write(directory, 2).toString());
+            if (layout == Layout.GROWING) {
+                cli(
+                        "image import --name " + DensityWalk.NAME,
+                        DaxImage.write(directory, 2).toString());
+            } else {
+                cli("cluster secure");
+                cli("cluster set rebalance off"); // Its migrations would collide with those of a step.
+            }
         }
     }
 
@@ -152,9 +222,10 @@ final class KvmCluster implements AutoCloseable {
         builder.environment().putAll(environment());
         Process process = builder.start();
         try {
-            if (!process.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)) {
+            if (!process.waitFor(layout.limit.toSeconds(), TimeUnit.SECONDS)) {
                 throw new ToolException(
-                        ToolException.TIMEOUT, "'" + typed + "' did not exit within " + LIMIT.toSeconds() + " s");
+                        ToolException.TIMEOUT,
+                        "'" + typed + "' did not exit within " + layout.limit.toSeconds() + " s");
             }
         } finally {
             External.kill(process);
@@ -212,13 +283,14 @@ final class KvmCluster implements AutoCloseable {
     }
 
     void await(String what, Condition condition) throws IOException, InterruptedException {
-        long end = System.nanoTime() + LIMIT.toNanos();
+        long end = System.nanoTime() + layout.limit.toNanos();
         while (!condition.holds()) {
             if (System.nanoTime() > end) {
                 throw new ToolException(
-                        ToolException.TIMEOUT, "timed out after " + LIMIT.toSeconds() + " s waiting until " + what);
+                        ToolException.TIMEOUT,
+                        "timed out after " + layout.limit.toSeconds() + " s waiting until " + what);
             }
-            Thread.sleep(POLL_MS);
+            Thread.sleep(layout.limit.toMillis() / POLLS);
         }
     }
 
@@ -266,7 +338,7 @@ final class KvmCluster implements AutoCloseable {
                 "STARDUST_TOKEN_FILE",
                 token.toString(),
                 "JAVA_TOOL_OPTIONS",
-                "-Dstardust.read.timeout.ms=" + LIMIT.toMillis());
+                "-Dstardust.read.timeout.ms=" + layout.limit.toMillis());
     }
 
     private static String address(Member node) {

@@ -91,14 +91,15 @@ final class KvmCommand implements Callable<Integer> {
                                 + KvmSteps.ALL.stream().map(Step::name).toList()));
     }
 
-    /** Runs steps until one fails. A step leaves the queue when it has passed or used up its tries. */
+    /** Runs steps until one fails or needs other nodes. A step leaves the queue when it has passed or used up its tries. */
     private void runInNewLab(int lab, Deque<Step> steps) throws IOException, InterruptedException {
         try (Teardown teardown = new Teardown()) {
             Path directory = Files.createTempDirectory("stardust-kvm-");
             teardown.add(() -> LocalCluster.deleteTree(directory));
-            KvmCluster cluster = teardown.add(new KvmCluster(directory, logs.resolve(lab + "-console.log")));
+            KvmCluster.Layout layout = steps.getFirst().layout();
+            KvmCluster cluster = teardown.add(new KvmCluster(directory, logs.resolve(lab + "-console.log"), layout));
             boolean passed = run(new Step(START, KvmCluster::start), cluster, lab);
-            while (passed && !steps.isEmpty()) {
+            while (passed && !steps.isEmpty() && steps.getFirst().layout() == layout) {
                 passed = run(steps.getFirst(), cluster, lab);
                 if (passed || hasFailed(steps.getFirst().name())) {
                     steps.removeFirst();

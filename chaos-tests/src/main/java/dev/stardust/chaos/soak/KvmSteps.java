@@ -8,6 +8,7 @@ import static dev.stardust.chaos.soak.KvmCluster.SECOND;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.linux.Pty;
+import dev.stardust.chaos.soak.KvmCluster.Layout;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,7 +34,8 @@ final class KvmSteps {
             new Step("migrate", KvmSteps::migrate),
             new Step("persistent", KvmSteps::persistent),
             new Step("hotplug", KvmSteps::hotplug),
-            new Step("density", KvmSteps::density));
+            new Step("density", KvmSteps::density),
+            new Step("network", NetworkWalk::run, Layout.PAIR_WITH_TLS));
 
     /** Creates a file that exists only in the guest's memory: a guest that still has it was resumed, not booted. */
     private static final String MARK_MEMORY = "echo resumed >/dev/mark";
@@ -44,7 +46,11 @@ final class KvmSteps {
     private static final long BALLOON_MIB = 128;
     private static final long PAGES_PER_MIB = 256;
 
-    record Step(String name, Action action) {}
+    record Step(String name, Action action, Layout layout) {
+        Step(String name, Action action) {
+            this(name, action, Layout.GROWING);
+        }
+    }
 
     interface Action {
         void run(KvmCluster cluster) throws IOException, InterruptedException;
@@ -263,7 +269,7 @@ final class KvmSteps {
         requireConfinedOnKvm(cluster, vm);
     }
 
-    private static void requireConfinedOnKvm(KvmCluster cluster, String vm) throws IOException, InterruptedException {
+    static void requireConfinedOnKvm(KvmCluster cluster, String vm) throws IOException, InterruptedException {
         JsonNode inspected = cluster.inspect(vm);
         expect("kvm", inspected.path("hypervisor").asText());
         String status =

@@ -25,6 +25,7 @@ control=/dev/$(basename "$(dirname "$(grep -lx control /sys/class/virtio-ports/*
 shared=$(cat /shared/path)
 modules=$(cat /shared/modules)
 mkdir -p /dev/shm /dev/pts
+ln -s /proc/self/fd/0 /dev/stdin
 mount -t tmpfs shm /dev/shm
 mount -t devpts pts /dev/pts
 mount -t tmpfs run /root/run
