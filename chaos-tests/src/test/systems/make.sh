@@ -87,7 +87,7 @@ server() { # more fields of the configuration, more variables
 
 case "$name" in
   nginx)
-    server_tree www-data nginx
+    server_tree www-data nginx libnginx-mod-stream
     mkdir -p root/var/{lib,log}/nginx root/var/www/html
     ln -s ../sites-available/default root/etc/nginx/sites-enabled/
     sed -i '/listen \[::\]/d' root/etc/nginx/sites-available/default
@@ -144,8 +144,11 @@ case "$name" in
     busybox_tree
     unpack root musl
     unpack kit musl-dev
-    gcc -nostdlib -no-pie -o root/bin/program program.c kit/usr/lib/x86_64-linux-musl/crt{1,i,n}.o \
-      -L"$(dirname "$(find root -type f -name libc.so)")" -lc -Wl,-dynamic-linker,"/$(cd root && find . -name 'ld-musl-*.so.1')"
+    cp "$here/probe.c" .
+    for each in program probe; do
+      gcc -nostdlib -no-pie -U_FORTIFY_SOURCE -o "root/bin/$each" "$each.c" kit/usr/lib/x86_64-linux-musl/crt{1,i,n}.o \
+        -L"$(dirname "$(find root -type f -name libc.so)")" -lc -Wl,-dynamic-linker,"/$(cd root && find . -name 'ld-musl-*.so.1')"
+    done
     container docker.tar '{"Cmd":["program"]}' root
     gzip -1 <docker.tar >"$out"
     ;;
@@ -169,6 +172,11 @@ case "$name" in
     ;;
   systemd) # Debian 13 as a tar, without a kernel.
     bootstrap trixie --include=systemd-sysv,udev
+    tar -C root -cf "$out" .
+    ;;
+  resolved) # As Ubuntu without a network configuration: systemd-resolved, but no DHCP client.
+    bootstrap bookworm --include=systemd-sysv,systemd-resolved
+    ln -s ../run/systemd/resolve/stub-resolv.conf root/etc/resolv.conf
     tar -C root -cf "$out" .
     ;;
   cloud) # As Debian's and Ubuntu's cloud images: qcow2, GPT, initramfs-tools, cloud-init.

@@ -8,5 +8,8 @@ fi
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
   # The password arrives through /dev/fd.
   initdb --no-sync --auth-local=trust --auth-host=scram-sha-256 --pwfile=<(echo "$POSTGRES_PASSWORD")
+  if [ -n "${POSTGRES_HOST_AUTH_METHOD:-}" ]; then
+    echo "host all all all $POSTGRES_HOST_AUTH_METHOD" >>"$PGDATA/pg_hba.conf"
+  fi
 fi
 exec "$@"

@@ -47,6 +47,8 @@ final class SoakParts {
             linux("disks", "Portable(Dedup|Volume|Folder)"),
             linux("sequences", "PortableSequence"),
             linux("commands", "Everyday.*|Launcher|Readme|PortableApi"),
+            linux("shop", "NetworkShop"),
+            linux("network", "ClusterNetwork|NetworkGuests"),
             linux("linux", ".*"),
             new TestGroup("other", ".*"));
 

@@ -43,12 +43,18 @@ final class NetworkHosts implements AutoCloseable {
 
     /** Forms the cluster, and imports the container image "box". */
     Operator start() throws Exception {
+        return start(1500);
+    }
+
+    /** @param mtu the MTU of the hosts' interfaces and of the switch */
+    Operator start(int mtu) throws Exception {
         Path resolvConf = Files.writeString(nodes.folder().resolve("resolv.conf"), "nameserver " + outside.address());
         startOutside();
         for (String name : List.of("node-1", "node-2", "node-3")) {
             Network.Namespace host = network.add(name);
             namespaces.put(name, host);
-            on(name, "ip route add " + PUBLIC + "0/24 via " + outside.address());
+            on(name, "ip link set eth0 mtu " + mtu + "; ip route add " + PUBLIC + "0/24 via " + outside.address());
+            limitPath(name, mtu);
             nodes.add(name, host.address(), LocalCluster.freePortBase(1), command -> {
                 List<String> java = PortableNodes.emulating(command);
                 java.add(java.indexOf("-cp"), "-Dstardust.resolv.conf=" + resolvConf);

@@ -22,10 +22,38 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class RowWriter implements AutoCloseable {
     private static final int MAX_ROWS = 20_000;
 
-    private final AtomicInteger next = new AtomicInteger();
+    private static final AtomicInteger LAST_ROW = new AtomicInteger();
+
+    private final Protocol protocol;
     private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
     private final List<FutureTask<Void>> clients = new ArrayList<>();
     private volatile boolean stopped;
+
+    /** One connection to a server. */
+    interface Session {
+        /** Returns the server's copy of the row. */
+        String store(String row) throws IOException;
+    }
+
+    interface Protocol {
+        Session open(Socket socket) throws IOException;
+    }
+
+    RowWriter(Protocol protocol) {
+        this.protocol = protocol;
+    }
+
+    /** Creates clients that send and receive each row as a line. */
+    RowWriter() {
+        this(socket -> {
+            BufferedReader in =
+                    new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
+            return row -> {
+                socket.getOutputStream().write((row + "\n").getBytes(StandardCharsets.US_ASCII));
+                return in.readLine();
+            };
+        });
+    }
 
     /**
      * Starts a client.
@@ -48,20 +76,18 @@ final class RowWriter implements AutoCloseable {
     }
 
     private boolean isWriting() {
-        return !stopped && next.get() < MAX_ROWS;
+        return !stopped && acknowledged.size() < MAX_ROWS;
     }
 
     private void write(InetSocketAddress server, int rows, long pauseMs) throws IOException, InterruptedException {
         try (Socket socket = new Socket()) {
             socket.connect(server, Operator.LIMIT_MS);
             socket.setSoTimeout(Operator.LIMIT_MS);
-            BufferedReader in =
-                    new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
+            Session session = protocol.open(socket);
             for (int i = 0; i < rows && isWriting(); i++) {
                 Thread.sleep(pauseMs);
-                String row = "row-" + next.incrementAndGet();
-                socket.getOutputStream().write((row + "\n").getBytes(StandardCharsets.US_ASCII));
-                assertEquals(row, in.readLine(), "the response of " + server);
+                String row = "row-" + LAST_ROW.incrementAndGet();
+                assertEquals(row, session.store(row), "the response of " + server);
                 acknowledged.add(row);
             }
         }
