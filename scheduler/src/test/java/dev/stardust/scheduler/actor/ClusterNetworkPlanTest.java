@@ -16,6 +16,7 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkClaims;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -26,6 +27,7 @@ import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -95,6 +97,40 @@ class ClusterNetworkPlanTest {
         assertFalse(stored.describesSameVms(stored.overriding(null)));
         assertFalse(
                 Kind.REVISIONS.write(stored.overriding(DeployOverrides.NONE)).contains("overrides"));
+    }
+
+    @Test
+    void aPortMovesBetweenReplicasButNotBetweenNatAndTheClusterNetwork() {
+        String nat = "{name: shop, prefix: true, vms: [{name: web, memory: 32MiB, ports: [8080:80]}]}";
+        String replicas = FILE.replace("name: web", "name: web, count: 2");
+        host("a", HostEntry.LEVEL, null);
+        RegistryState empty = state;
+        for (List<String> files : List.of(List.of(nat, replicas), List.of(replicas, nat))) {
+            state = empty;
+            deploy(plan(files.get(0), null));
+            String refusal = assertThrows(ClusterException.class, () -> plan(files.get(1), null))
+                    .getMessage();
+            assertTrue(refusal.contains("stardust rm --force shop-web"), refusal);
+        }
+        deploy(plan(FILE, null));
+    }
+
+    @Test
+    void aRestoredVmDoesNotStartOnThePortOfAnotherOwner() {
+        host("a", HostEntry.LEVEL, null);
+        deploy(plan(FILE.replace("name: web", "name: web, count: 2"), null));
+        write(Kind.VMS.put(
+                "web",
+                VmEntry.builder()
+                        .spec(resolved("networks: [{type: cluster, name: m}], ports: [8080:80]"))
+                        .build()));
+        assertEquals(Optional.empty(), NetworkClaims.portClash(picture(), "web"));
+
+        write(Kind.SERVING.put("shop-web-1", true));
+        assertTrue(NetworkClaims.portClash(picture(), "web")
+                .orElseThrow()
+                .contains("shop-web-1 also publishes port 8080"));
+        assertEquals(Optional.empty(), NetworkClaims.portClash(picture(), "shop-web-2"));
     }
 
     @Test

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.IntFunction;
@@ -191,37 +192,52 @@ public final class NetworkClaims {
     }
 
     /**
-     * A port of the cluster network is taken on every host, so no other VM can publish it, even with NAT. The VMs of one
+     * A port of the cluster network is taken on every host, so no other VM can publish it, even with NAT. The members of one
      * deployment may share it, because an update can move it from one group of replicas to another.
      */
     private static void requireFreePorts(Picture picture, List<VmEntry> vms) {
         Set<String> own = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
-        Set<String> deployments = vms.stream()
-                .map(VmEntry::deployment)
-                .filter(name -> !name.isEmpty())
-                .collect(Collectors.toSet());
-        Map<String, String> everywhere = new HashMap<>();
-        Map<String, String> anywhere = new HashMap<>();
+        Map<String, VmEntry> onCluster = new HashMap<>();
+        Map<String, VmEntry> onNat = new HashMap<>();
         // A rolling update has yet to write some entries, and may roll back to others.
         Stream.concat(
                         picture.vms().values().stream(),
                         picture.all(Kind.ROLLOUT_STEPS).values().stream().map(RolloutEntry.Step::other))
-                .filter(other -> other != null
-                        && !own.contains(other.spec().name())
-                        && !deployments.contains(other.deployment()))
+                .filter(other -> other != null && !own.contains(other.spec().name()))
                 .forEach(other -> {
-                    clusterPorts(other)
-                            .forEach(port ->
-                                    everywhere.putIfAbsent(port, other.spec().name()));
-                    natPorts(other)
-                            .forEach(port ->
-                                    anywhere.putIfAbsent(port, other.spec().name()));
+                    clusterPorts(other).forEach(port -> onCluster.putIfAbsent(port, other));
+                    natPorts(other).forEach(port -> onNat.putIfAbsent(port, other));
                 });
-        anywhere.putAll(everywhere);
         for (VmEntry vm : vms) {
-            clusterPorts(vm).forEach(port -> refuseIfTaken(vm, port, anywhere.get(port)));
-            natPorts(vm).forEach(port -> refuseIfTaken(vm, port, everywhere.get(port)));
+            for (String port : clusterPorts(vm)) {
+                VmEntry holder = onCluster.get(port);
+                refuseIfTaken(vm, port, holder == null || isSameOwner(vm, holder) ? onNat.get(port) : holder);
+            }
+            natPorts(vm).forEach(port -> refuseIfTaken(vm, port, onCluster.get(port)));
         }
+    }
+
+    /**
+     * Returns why a VM must not start: a VM of another owner serves one of its ports. Only a cluster state that was restored
+     * from a backup can give a port to two owners.
+     */
+    public static Optional<String> portClash(Picture picture, String name) {
+        VmEntry vm = picture.vms().get(name);
+        return Stream.ofNullable(vm)
+                .flatMap(entry -> clusterPorts(entry).stream())
+                .flatMap(port -> picture.all(Kind.SERVING).keySet().stream()
+                        .flatMap(serving -> picture.find(Kind.VMS, serving).stream())
+                        .filter(other ->
+                                !isSameOwner(vm, other) && clusterPorts(other).contains(port))
+                        .map(other -> "VM " + other.spec().name() + " also publishes port " + port
+                                + ". Remove one of the two VMs"))
+                .findFirst();
+    }
+
+    private static boolean isSameOwner(VmEntry one, VmEntry other) {
+        return one.deployment().isEmpty()
+                ? one.spec().name().equals(other.spec().name())
+                : one.deployment().equals(other.deployment());
     }
 
     private static List<String> clusterPorts(VmEntry vm) {
@@ -234,17 +250,26 @@ public final class NetworkClaims {
         return vm.spec().hostPorts().stream().map(PublishedPort::key).toList();
     }
 
-    private static void refuseIfTaken(VmEntry vm, String port, String holder) {
-        if (holder != null) {
+    private static void refuseIfTaken(VmEntry vm, String port, VmEntry holder) {
+        if (holder == null) {
+            return;
+        }
+        String problem = "cannot publish port " + port + " for VM " + vm.spec().name() + ": VM "
+                + holder.spec().name() + " already publishes it. ";
+        if (isSameOwner(vm, holder)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot publish port " + port + " for VM " + vm.spec().name() + ": VM " + holder
-                            + " already publishes it. "
-                            + (vm.deployment().isEmpty()
-                                    ? "Choose another port"
-                                    : "Map it to another port with 'stardust deploy --port " + port.replace("/udp", "")
-                                            + "=PORT FILE'")
-                            + ", or remove that VM");
+                    problem
+                            + "A port cannot move between NAT and a cluster network while that VM exists. Run 'stardust rm --force "
+                            + holder.spec().name() + "' first");
         }
+        throw new ClusterException(
+                ErrorCode.CONFLICT,
+                problem
+                        + (vm.deployment().isEmpty()
+                                ? "Choose another port"
+                                : "Map it to another port with 'stardust deploy --port " + port.replace("/udp", "")
+                                        + "=PORT FILE'")
+                        + ", or remove that VM");
     }
 }

@@ -271,6 +271,11 @@ public final class ClusterNetwork implements AutoCloseable {
         if (NetworkMember.find(catalog.now(), vm.name()).isEmpty()) {
             claimAddress(vm.name(), 0).join(); // This also waits for a view that is behind.
         }
+        if (!isAttached(vm.name())) {
+            NetworkClaims.portClash(catalog.now(), vm.name()).ifPresent(why -> {
+                throw cannotJoin(vm, why);
+            });
+        }
         if (!reconciler.hasSlot()) {
             claimSlot().join();
         }

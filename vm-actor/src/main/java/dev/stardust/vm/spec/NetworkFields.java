@@ -79,7 +79,7 @@ final class NetworkFields {
                 vm.error("egress", "a nat or bridged interface would bypass it: remove that interface, or 'egress'");
             }
             if (vm.has("dns")) {
-                vm.error("dns", "a VM on a cluster network needs the cluster's name server: remove 'dns'");
+                vm.error("dns", "a VM on a cluster network needs the cluster's name server, so it cannot have others");
             }
             clusterPorts.addAll(ports);
             clusterPorts.forEach(port -> file.publish(vm, port.key(), true));
