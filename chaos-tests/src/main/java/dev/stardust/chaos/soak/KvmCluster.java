@@ -138,6 +138,9 @@ final class KvmCluster implements AutoCloseable {
         arguments.addAll(List.of("--port-base", Integer.toString(node.portBase()), "--token-file", "/lab/token"));
         // The lab's one CPU copies the last pages more slowly than any real host.
         arguments.addAll(List.of("--downtime-limit-ms", "10000"));
+        if (layout == Layout.PAIR_WITH_TLS) {
+            arguments.addAll(List.of("--fast-boot", "off")); // Copying a cached boot to the other node would time out.
+        }
         String command = quoted(NodeProcess.builder(arguments).command());
         lab.shell("{ JAVA_TOOL_OPTIONS='%s' setsid %s; echo %s $?; } >/lab/%s.log 2>&1 &"
                 .formatted(LabHost.JAVA_OPTIONS, command, EXITED, node.name()));

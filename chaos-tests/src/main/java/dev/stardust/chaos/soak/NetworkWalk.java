@@ -31,7 +31,7 @@ final class NetworkWalk {
                 env: {VERSION: "%2$d"}
                 ports: ["8080:80"]
                 health: {port: 80, intervalS: 10, timeoutS: 60}
-                command: [nc, -ll, -p, "80", -e, sh, -c, "read row && echo $row | nc db 5432"]
+                command: [nc, -ll, -p, "80", -e, sh, -c, "read row && echo $row | nc db 5432 2>&1"]
               - name: db
                 image: busybox
                 memory: 128MiB
@@ -52,7 +52,7 @@ final class NetworkWalk {
               echo "$back" >>"acknowledged-$1"
               /lab/busybox sleep 1
             done
-            echo "row $n failed" >"result-$1"
+            echo "row $n failed at $(date +%T.%3N), after the response '$back'" >"result-$1"
             """;
 
     private static final List<Integer> PORTS = List.of(8080, 5432);
