@@ -25,7 +25,7 @@ final class AddressMonitor implements AutoCloseable {
     /** @param command a command whose arguments contain no spaces */
     AddressMonitor(String namespace, String command) throws IOException {
         process = new ProcessBuilder(List.of(("nsenter --net=/run/netns/" + namespace + " " + command).split(" ")))
-                .redirectError(Redirect.INHERIT)
+                .redirectError(Redirect.DISCARD) // nft warns about each element of a set that is older than it.
                 .start();
         lane.execute(this::read);
     }

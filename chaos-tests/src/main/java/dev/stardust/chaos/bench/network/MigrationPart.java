@@ -32,6 +32,7 @@ final class MigrationPart {
                 .formatted(VM, cluster.node(0).name(), PORT, BenchCluster.IMAGE));
         String hypervisor =
                 cluster.run("inspect " + VM + " --format {{.hypervisor}}").strip();
+        boolean onQemu = hypervisor.startsWith("qemu");
         List<Double> idleGapsMs = new ArrayList<>();
         List<Double> gapsMs = new ArrayList<>();
         List<Double> pausesMs = new ArrayList<>();
@@ -47,12 +48,11 @@ final class MigrationPart {
                 String output = cluster.run("migrate " + VM + " --to " + target.name() + " -o json");
                 EchoClient.Gap gap = client.takeLongestGap(AFTER_MS);
                 double gapMs = gap.ms();
-                double pauseMs =
-                        (hypervisor.equals("qemu") ? QemuPause.us(VM, source, target) : pausedUs(output)) / 1e3;
+                double pauseMs = (onQemu ? QemuPause.us(VM, source, target) : pausedUs(output)) / 1e3;
                 gapsMs.add(gapMs);
                 pausesMs.add(pauseMs);
                 excessMs.add(gapMs - pauseMs);
-                if (hypervisor.equals("qemu")) {
+                if (onQemu) {
                     double after =
                             (ChronoUnit.MICROS.between(Instant.EPOCH, gap.end()) - QemuPause.resumedUs(VM, target))
                                     / 1e3;
@@ -74,7 +74,7 @@ final class MigrationPart {
         report.add(table);
         report.add("The client keeps one connection to a published port of the third host. It sends a byte "
                 + EchoClient.PERIOD_MS + " ms after each echo, and a gap is the time between two echoes. The pause is"
-                + (hypervisor.equals("qemu") ? " from QEMU's timestamps." : " as the source host measured it."));
+                + (onQemu ? " from QEMU's timestamps." : " as the source host measured it."));
     }
 
     /** The command prints each round, and then the result. */
