@@ -53,7 +53,7 @@ public record NetworkNamespace(String name) implements CommandRunner {
         }
     }
 
-    /** Moves this thread into the namespace for good. */
+    /** Moves this thread into the namespace, and does not move it back. */
     public void enter() {
         int namespace = Libc.open(file().toString(), OpenFlags.READ_ONLY);
         try {
