@@ -7,6 +7,7 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_DATA;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_SAME_AS;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 
 import com.github.luben.zstd.ZstdDecompressCtx;
@@ -155,14 +156,18 @@ public final class PageApplier implements AutoCloseable {
             int first = (int) frame.first(i);
             int run = (int) frame.run(i);
             int kind = frame.kind(i);
-            received[kind] += run;
+            received[kind == KIND_XOR ? KIND_DATA : kind] += run;
             switch (kind) {
                 case KIND_ZERO -> clear(first, run);
                 case KIND_BASE -> put(base.page(first), first, run);
                 case KIND_SAME_AS -> copy(frame.disk(i), (int) frame.source(i), first, run);
-                case KIND_DATA -> {
+                case KIND_DATA, KIND_XOR -> {
                     for (int n = 0; n < run; n++) {
-                        data += unpack(data, lines, unpackedAddress + (long) n * Pages.SIZE);
+                        long page = unpackedAddress + (long) n * Pages.SIZE;
+                        data += unpack(data, lines, page);
+                        if (kind == KIND_XOR) {
+                            PageDifferences.xor(memory.page(first + n), page);
+                        }
                     }
                     put(unpackedAddress, first, run);
                 }
@@ -229,7 +234,7 @@ public final class PageApplier implements AutoCloseable {
             long first = frame.first(i);
             long run = frame.run(i);
             long source = frame.source(i);
-            if (kind < KIND_DATA || kind > KIND_BLOCK || run == 0 || !frame.reservedIsZero(i)) {
+            if (kind < KIND_DATA || kind > KIND_XOR || run == 0 || !frame.reservedIsZero(i)) {
                 throw new PageFrameException("page frame entry " + i + " is empty or has unknown kind " + kind);
             }
             if (kind == KIND_BLOCK) {
@@ -248,7 +253,7 @@ public final class PageApplier implements AutoCloseable {
             if (kind == KIND_BASE && base == null) {
                 throw new PageFrameException("page frame entry " + i + " refers to a base, but this VM has none");
             }
-            if (kind == KIND_DATA || kind == KIND_BLOCK) {
+            if (kind == KIND_DATA || kind == KIND_XOR || kind == KIND_BLOCK) {
                 pieces += run;
             }
         }

@@ -6,17 +6,18 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_DATA;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_SAME_AS;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 
-import com.github.luben.zstd.Zstd;
-import com.github.luben.zstd.ZstdCompressCtx;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.agrona.BitUtil;
 import org.agrona.BufferUtil;
+import org.agrona.DirectBuffer;
 import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -58,8 +59,6 @@ public final class PageEncoder implements AutoCloseable {
     private final PageFrameFlyweight frame;
     private final ByteBuffer staging;
     private final long stagingAddress;
-    private final ByteBuffer packed;
-    private final long packedAddress;
     private final ByteBuffer hashes;
     private final long hashesAddress;
     private final int[] stagedNumbers;
@@ -67,7 +66,14 @@ public final class PageEncoder implements AutoCloseable {
     /** The {@link LinePacking#copy} masks of the pages in {@code staging}. */
     private final long[] masks;
 
-    private final ZstdCompressCtx zstd;
+    /** Null unless the compression is ZSTD. */
+    private final FrameCompressor zstd;
+
+    /** Null unless the target accepts differences. */
+    private PageDifferences differences;
+
+    private BooleanSupplier wantsDifferences = () -> false;
+    private boolean firstRound = true;
 
     private PageHasher hasher;
     private KnownPages known;
@@ -138,13 +144,11 @@ public final class PageEncoder implements AutoCloseable {
         this.frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);
         this.staging = BufferUtil.allocateDirectAligned(slots * Pages.SIZE, Pages.SIZE);
         this.stagingAddress = BufferUtil.address(staging);
-        this.packed = ByteBuffer.allocateDirect(slots * (Pages.SIZE + 8));
-        this.packedAddress = BufferUtil.address(packed);
         this.hashes = BufferUtil.allocateDirectAligned(slots * PageHasher.HASH_BYTES, BitUtil.CACHE_LINE_LENGTH);
         this.hashesAddress = BufferUtil.address(hashes);
         this.stagedNumbers = new int[slots];
         this.masks = new long[slots];
-        this.zstd = compression == PageCompression.ZSTD ? new ZstdCompressCtx().setLevel(1) : null;
+        this.zstd = compression == PageCompression.ZSTD ? new FrameCompressor(MAX_FRAME_BYTES) : null;
     }
 
     /**
@@ -210,6 +214,12 @@ public final class PageEncoder implements AutoCloseable {
             target.setHeld(file.page(entry), file.at(entry));
         }
         return true;
+    }
+
+    /** Sends a changed page as a difference, where that is smaller, whenever {@code wanted} holds. Call it at most once. */
+    public void sendDifferences(BooleanSupplier wanted) {
+        differences = new PageDifferences(target, base, memory.pages());
+        wantsDifferences = wanted;
     }
 
     /** Counts pages that still have their initial content on both sides, and so need no entry. */
@@ -313,6 +323,7 @@ public final class PageEncoder implements AutoCloseable {
         int data = PageFrameFlyweight.ROUND_END_LENGTH;
         send(frame.seal(PageFrameFlyweight.TYPE_ROUND_END, 0, sequence, 0, data, data));
         RoundCounts counts = new RoundCounts(scanned, sent, zero, baseEqual, same, unchanged, blocks, wireBytes);
+        firstRound = false;
         scanned = 0;
         sent = 0;
         zero = 0;
@@ -333,6 +344,7 @@ public final class PageEncoder implements AutoCloseable {
             return;
         }
         hasher.hash(stagingAddress + (long) decided * Pages.SIZE, fresh, hashesAddress);
+        boolean compares = wantsDifferences.getAsBoolean();
         int kept = decided;
         for (int i = 0; i < fresh; i++) {
             int slot = decided + i;
@@ -342,6 +354,7 @@ public final class PageEncoder implements AutoCloseable {
                 unchanged++;
                 continue;
             }
+            long before = compares ? differences.onTarget(number) : 0;
             int source = target.find(hash);
             target.setHash(number, hash);
             if (source >= 0) {
@@ -355,13 +368,14 @@ public final class PageEncoder implements AutoCloseable {
                 entry(KIND_SAME_AS, known.file(there), number, known.page(there));
                 continue;
             }
+            int kind = compares && toDifference(slot, hash, before) ? KIND_XOR : KIND_DATA;
             if (kept != slot) {
                 Pages.copy(stagingAddress + (long) slot * Pages.SIZE, stagingAddress + (long) kept * Pages.SIZE);
                 masks[kept] = masks[slot];
             }
             kept++;
             sent++;
-            entry(KIND_DATA, 0, number, 0);
+            entry(kind, 0, number, 0);
         }
         decided = kept;
         staged = kept;
@@ -369,6 +383,24 @@ public final class PageEncoder implements AutoCloseable {
         if (decided > slots / 2 || named >= NAMED_PER_FRAME || entriesRunOut()) {
             flush();
         }
+    }
+
+    /**
+     * Replaces a staged page with its difference to {@code before}, unless that is 0. A difference that saves less than
+     * half is not used, because it compresses worse than the page.
+     */
+    private boolean toDifference(int slot, long hash, long before) {
+        long page = stagingAddress + (long) slot * Pages.SIZE;
+        long mask = before == 0 ? -1L : differences.compute(page, before);
+        if (!firstRound) {
+            differences.remember(stagedNumbers[slot], page, hash); // Most pages of the first round never change.
+        }
+        if (2 * Long.bitCount(mask) > Long.bitCount(masks[slot])) {
+            return false;
+        }
+        differences.copyDifference(page);
+        masks[slot] = mask;
+        return true;
     }
 
     private int findKnown(long hash) {
@@ -421,37 +453,25 @@ public final class PageEncoder implements AutoCloseable {
         }
         int flags = 0;
         int length = decided * Pages.SIZE;
-        int offset = frame.dataOffset(entries);
-        long inFrame = frame.address() + offset;
-        ByteBuffer from = staging;
-        long fromAddress = stagingAddress;
-        if (compression != PageCompression.NONE && savesEnough(packedLength(), length)) {
-            flags |= PageFrameFlyweight.FLAG_LINES;
-            from = packed;
-            fromAddress = zstd == null ? inFrame : packedAddress;
-            length = pack(fromAddress);
+        long inFrame = frame.address() + frame.dataOffset(entries);
+        if (compression != PageCompression.NONE && packedLength() < length - length / 8) {
+            flags = PageFrameFlyweight.FLAG_LINES;
+            length = pack(inFrame);
+        } else {
+            UnsafeApi.copyMemory(stagingAddress, inFrame, length);
         }
-        int rawLength = length;
-        if (zstd != null && length > 0) {
-            int compressed = zstd.compressDirectByteBuffer(
-                    frame.bytes(), offset, (int) Zstd.compressBound(length), from, 0, length);
-            if (savesEnough(compressed, length)) {
-                flags |= PageFrameFlyweight.FLAG_ZSTD;
-                length = compressed;
-            }
+        int frameLength = frame.seal(PageFrameFlyweight.TYPE_PAGES, flags, sequence, entries, length, length);
+        if (zstd == null) {
+            send(frameLength);
+        } else {
+            zstd.load(frame.buffer(), 0, frameLength);
+            zstd.compress();
+            zstd.sendTo(this::send);
         }
-        if ((flags & PageFrameFlyweight.FLAG_ZSTD) == 0 && fromAddress != inFrame) {
-            UnsafeApi.copyMemory(fromAddress, inFrame, length);
-        }
-        send(frame.seal(PageFrameFlyweight.TYPE_PAGES, flags, sequence, entries, length, rawLength));
         entries = 0;
         named = 0;
         decided = 0;
         staged = 0;
-    }
-
-    private static boolean savesEnough(int smaller, int length) {
-        return smaller < length - length / 8;
     }
 
     private int packedLength() {
@@ -471,14 +491,21 @@ public final class PageEncoder implements AutoCloseable {
     }
 
     private void send(int length) {
+        send(frame.buffer(), 0, length);
+    }
+
+    private void send(DirectBuffer buffer, int offset, int length) {
         sequence++;
         wireBytes += length;
-        sink.accept(frame.buffer(), 0, length);
+        sink.accept(buffer, offset, length);
     }
 
     @Override
     public void close() {
         target.close();
+        if (differences != null) {
+            differences.close();
+        }
         if (zstd != null) {
             zstd.close();
         }

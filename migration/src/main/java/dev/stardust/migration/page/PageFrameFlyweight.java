@@ -3,6 +3,7 @@ package dev.stardust.migration.page;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
+import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -44,9 +45,9 @@ import org.agrona.concurrent.UnsafeBuffer;
  *  +---------------------------------------------------------------+
  * </pre>
  *
- * <p>Types. PAGES: entries are applied in order; DATA and BLOCK entries take their 4 KiB pieces from the data, in order.
+ * <p>Types. PAGES: entries are applied in order; DATA, XOR and BLOCK entries take their 4 KiB pieces from the data.
  * ROUND_END: data is round (4 bytes), whether it was the last (4 bytes), then 8 bytes each: pages of the round sent as
- * DATA, ZERO, BASE, SAME_AS, disk blocks, and bytes of device state so far. STATE: data is offset and total length of
+ * DATA or XOR, ZERO, BASE, SAME_AS, disk blocks, and bytes of device state so far. STATE: data is offset and total length of
  * the device state (4 bytes each) and a piece of it.
  *
  * <p>Flags. LINES: each 4 KiB piece is a mask of 64 bits, bit n for line n of 64 bytes, and the lines whose bit is set;
@@ -75,6 +76,7 @@ final class PageFrameFlyweight {
     static final int KIND_BASE = 3;
     static final int KIND_SAME_AS = 4;
     static final int KIND_BLOCK = 5;
+    static final int KIND_XOR = 6;
 
     static final int ROUND_END_LENGTH = 56;
     static final int STATE_PREFIX_LENGTH = 8;
@@ -193,6 +195,11 @@ final class PageFrameFlyweight {
         if (type() != TYPE_PAGES && (entries != 0 || flags() != 0)) {
             throw new PageFrameException("a frame of type " + type() + " must not have entries or flags");
         }
+    }
+
+    /** Returns the type of the frame at an offset of another buffer. */
+    static int typeOf(DirectBuffer frame, int offset) {
+        return frame.getByte(offset + TYPE_OFFSET) & 0xff;
     }
 
     int type() {

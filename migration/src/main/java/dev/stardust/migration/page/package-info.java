@@ -3,9 +3,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
-@RunsIn(WORKER)
+@RunsIn(BOTH)
 package dev.stardust.migration.page;
 
-import static dev.stardust.vm.process.ProcessKind.WORKER;
+import static dev.stardust.vm.process.ProcessKind.BOTH;
 
 import dev.stardust.vm.process.RunsIn;

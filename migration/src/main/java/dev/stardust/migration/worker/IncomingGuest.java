@@ -12,6 +12,7 @@ import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.migration.page.PageApplier;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageRange;
+import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import java.io.IOException;

@@ -91,6 +91,9 @@ public final class MigrationOps {
     /** A session field: the target's worker accepts the timestamps of the serial log. */
     static final String LOG_TIMES = "logTimes";
 
+    /** A session field: the target's worker accepts a page as its difference to the page that it has. */
+    static final String DIFFERENCES = "differences";
+
     /** A capability probe that does nothing. Workers that cannot encrypt a stream reject it. */
     public static final String SEALS = "migration.seals";
 

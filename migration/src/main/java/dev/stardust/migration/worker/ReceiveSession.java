@@ -12,6 +12,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.worker.HostedMachine;
@@ -124,8 +125,9 @@ final class ReceiveSession {
                     .transport();
             receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
             ObjectNode session = SessionJson.tree(receiver.session());
-            opened.complete(new MigrationOps.Opened(
-                    session.put(MigrationOps.LOG_TIMES, true).toString()));
+            opened.complete(new MigrationOps.Opened(session.put(MigrationOps.LOG_TIMES, true)
+                    .put(MigrationOps.DIFFERENCES, true)
+                    .toString()));
             receive(guest);
             if (guest.isHandedOver()) {
                 holdFlushes(vm, true);

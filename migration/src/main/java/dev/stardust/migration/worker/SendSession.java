@@ -16,12 +16,15 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Slowing;
+import dev.stardust.migration.page.CompressingSink;
 import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.page.PageCompression;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.page.RoundCounts;
+import dev.stardust.migration.stream.SessionResources;
+import dev.stardust.migration.stream.StreamWriter;
 import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.driver.Capability;
@@ -44,9 +47,6 @@ import org.slf4j.LoggerFactory;
  */
 final class SendSession {
     private static final Logger LOG = LoggerFactory.getLogger(SendSession.class);
-
-    /** Fits Aeron's 1 MiB term buffers, which carry messages of up to an eighth of their size. */
-    private static final int FRAME_BYTES = 120 << 10;
 
     /** The target applies fewer pages than this within one round trip, so waiting for it is pointless. */
     private static final int AWAITED_PAGES = 512;
@@ -81,7 +81,9 @@ final class SendSession {
     /** The pages that still have to be sent. */
     private DirtyBitmap pending;
 
-    private volatile StreamOut out;
+    private StreamOut out;
+
+    private volatile StreamWriter link;
     private volatile RoundMeter meter;
     private volatile boolean stopped;
 
@@ -101,13 +103,15 @@ final class SendSession {
         this.stream = stream;
         this.transports = transports;
         this.aeronFolder = aeronFolder;
-        this.takesOver = SessionJson.read(session, JsonNode.class)
-                .path(MigrationOps.TAKES_OVER)
-                .asBoolean();
+        this.takesOver = targetOffers(MigrationOps.TAKES_OVER);
         this.replicated = vm.disks().stream()
                 .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
                 .toList();
         this.lane = Background.shared().lane("send-" + vm.name());
+    }
+
+    private boolean targetOffers(String field) {
+        return SessionJson.read(session, JsonNode.class).path(field).asBoolean();
     }
 
     /** Returns the session text that this session was started with. */
@@ -150,7 +154,7 @@ final class SendSession {
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {
         return submit("cannot limit the migration bandwidth of VM " + vm.name(), () -> {
-            out.pace(mibPerSecond);
+            link.pace(mibPerSecond);
             return null;
         });
     }
@@ -192,7 +196,7 @@ final class SendSession {
     /** Stops the session in any state. Always completes normally, once all resources are released. */
     synchronized CompletableFuture<Handover> stop() {
         stopped = true;
-        StreamOut now = out;
+        StreamWriter now = link;
         if (now != null) {
             now.cancel();
         }
@@ -243,20 +247,23 @@ final class SendSession {
         StreamTransport transport =
                 resources.add(transports.lease(aeronFolder, "")).transport();
         StreamSender sender = resources.add(transport.openSender(stream));
-        out = new StreamOut(sender);
+        link = new StreamWriter(sender);
+        out = new StreamOut(link);
         if (stopped) {
-            out.cancel();
+            link.cancel();
         }
         PageRange memory = PageRange.of(machine.memory());
         String formerBase = vm.formerBase();
         BaseMemory base = resources.add(BaseMemory.map(
                 formerBase == null && !vm.spec().wakes() ? vm.spec().base() : formerBase, memory));
-        encoder = resources.add(
-                new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
+        CompressingSink frames = resources.add(new CompressingSink(out, StreamWriter.FRAME_BYTES));
+        encoder = resources.add(new PageEncoder(
+                memory, base.range(), KeyedHasher.random(), PageCompression.LINES, StreamWriter.FRAME_BYTES, frames));
+        if (targetOffers(MigrationOps.DIFFERENCES)) {
+            encoder.sendDifferences(frames::isCompressing);
+        }
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
-        if (SessionJson.read(session, JsonNode.class)
-                .path(MigrationOps.LOG_TIMES)
-                .asBoolean()) {
+        if (targetOffers(MigrationOps.LOG_TIMES)) {
             logTimes = resources.add(
                     new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
         }
@@ -272,7 +279,7 @@ final class SendSession {
         }
         encoder.untouched(Math.max(0, pending.pages() - unusedHeadroomPages() - pending.cardinality()));
         disks = resources.add(new SourceDisks(vm.disks()));
-        out.awaitTarget();
+        link.awaitTarget();
         for (MemoryTransfer block : vm.blocks()) {
             blocks.add(resources.add(block.send(out.block(blocks.size()))));
         }
@@ -292,7 +299,7 @@ final class SendSession {
 
     private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
-        long bytesBefore = out.bytes();
+        long bytesBefore = link.bytes();
         sendPending(number, slowing, false);
         RoundCounts counts = encoder.endRound(number, false);
         // Wait for the target to catch up, so that its work does not add to the downtime. A few bytes can refer to GiB
@@ -300,7 +307,7 @@ final class SendSession {
         if ((number == 1 && vm.spec().hypervisor().has(Capability.CHILD_PROCESS))
                 || counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
                 || System.nanoTime() - beganNs > LIVENESS_CHECK_NS) {
-            out.awaitTaken();
+            link.awaitTaken();
         }
         machine.collectDirty(pending);
         long dirty = pending.cardinality()
@@ -311,8 +318,8 @@ final class SendSession {
 
     private RoundStats sendFinalRound(int number, Runnable paused) throws IOException {
         long beganNs = System.nanoTime();
-        long bytesBefore = out.bytes();
-        out.pace(0);
+        long bytesBefore = link.bytes();
+        link.pace(0);
         // Save the state first: that completes pending device and vCPU operations, which may write to memory and the
         // log.
         byte[] state = machine.pauseAndSave(paused, this::sendWrittenPages).bytes();
@@ -328,7 +335,7 @@ final class SendSession {
             handedOver = true;
         }
         RoundCounts counts = encoder.endRound(number, true);
-        out.finish();
+        link.finish();
         return stats(number, counts, bytesBefore, beganNs, 0);
     }
 
@@ -372,7 +379,7 @@ final class SendSession {
                 counts.samePages(),
                 counts.unchangedPages(),
                 counts.diskBlocks(),
-                out.bytes() - bytesBefore,
+                link.bytes() - bytesBefore,
                 TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs),
                 dirty);
     }

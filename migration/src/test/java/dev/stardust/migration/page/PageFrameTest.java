@@ -56,6 +56,39 @@ final class PageFrameTest {
                 frames.stream().map(PageFrameTest::checksum).toList());
     }
 
+    @Example
+    void goldenDifference() {
+        TestPages base = new TestPages(1);
+        base.buffer.setMemory(0, Pages.SIZE, (byte) 0x0f);
+        TestPages source = new TestPages(1);
+        source.put(0, base.page(0));
+        source.buffer.putByte(64, (byte) 0xff);
+        DirtyBitmap page = new DirtyBitmap(1);
+        page.setAll();
+        List<String> frames = new ArrayList<>();
+        FrameSink sink = (buffer, offset, length) -> {
+            byte[] frame = new byte[length];
+            buffer.getBytes(offset, frame);
+            frames.add(withoutChecksum(frame, "CRC"));
+        };
+        try (PageEncoder encoder = new PageEncoder(
+                source.range,
+                base.range,
+                Blake3::hashPages,
+                PageCompression.LINES,
+                PageEncoder.MAX_FRAME_BYTES,
+                sink)) {
+            encoder.sendDifferences(() -> true);
+            encoder.pages(page);
+            encoder.endRound(1, true);
+        }
+        assertEquals(
+                "5344504601010200" + "0000000000000000" + "01000000" + "48000000" + "48000000" + "CRC"
+                        + "06000000" + "00000000" + "01000000" + "00000000"
+                        + "0200000000000000" + "f0" + "00".repeat(63),
+                frames.get(0));
+    }
+
     @Property(tries = 200, seed = "1")
     void aChangedByteIsNoticedAndNothingIsApplied(@ForAll long seed, @ForAll PageCompression compression) {
         Random random = new Random(seed);

@@ -8,7 +8,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
+import java.util.stream.Stream;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -22,6 +25,7 @@ final class PageStreamTest {
             @ForAll long seed,
             @ForAll @IntRange(min = 1, max = 300) int pages,
             @ForAll boolean withBase,
+            @ForAll boolean withDifferences,
             @ForAll PageCompression compression,
             @ForAll @IntRange(min = PageEncoder.MIN_FRAME_BYTES, max = PageEncoder.MAX_FRAME_BYTES + 1_000)
                     int maxFrameBytes) {
@@ -56,6 +60,9 @@ final class PageStreamTest {
                             assertTrue(length <= maxFrameBytes, "frame of " + length);
                             applier.apply(buffer, offset, length);
                         })) {
+            if (withDifferences) {
+                encoder.sendDifferences(() -> random.nextInt(4) > 0);
+            }
             for (int i = random.nextInt(2 * pages); i > 0; i--) {
                 source.write(random, random.nextInt(pages), base);
             }
@@ -131,6 +138,40 @@ final class PageStreamTest {
             assertEquals(2, encoder.endRound(1, true).scannedPages());
         }
         assertArrayEquals(source.all(), target.all());
+    }
+
+    @Example
+    void aSlightlyChangedPageIsSentAsADifference() {
+        Random random = new Random(1);
+        TestPages base = new TestPages(64);
+        byte[] content = new byte[64 * Pages.SIZE];
+        random.nextBytes(content);
+        TestPages source = new TestPages(64);
+        TestPages target = new TestPages(64);
+        Stream.of(base, source, target).forEach(pages -> pages.buffer.putBytes(0, content));
+        DirtyBitmap dirty = new DirtyBitmap(64);
+        dirty.setRange(0, 4);
+        List<Boolean> small = new ArrayList<>();
+        try (PageApplier applier =
+                        new PageApplier(target.range, base.range, new long[0], (disk, block, address) -> {});
+                PageEncoder encoder = new PageEncoder(
+                        source.range,
+                        base.range,
+                        Blake3::hashPages,
+                        PageCompression.LINES,
+                        PageEncoder.MAX_FRAME_BYTES,
+                        applier::apply)) {
+            encoder.sendDifferences(() -> true);
+            for (int round = 1; round <= 4; round++) {
+                for (int page = 0; page < 4; page++) {
+                    source.buffer.putLong(page * Pages.SIZE + 64 * round, random.nextLong());
+                }
+                encoder.pages(dirty);
+                small.add(encoder.endRound(round, false).wireBytes() < 500);
+                assertArrayEquals(source.all(), target.all());
+            }
+        }
+        assertEquals(List.of(true, false, true, true), small, "against the base first, and later against the cache");
     }
 
     @Example

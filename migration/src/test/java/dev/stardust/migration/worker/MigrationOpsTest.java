@@ -19,6 +19,7 @@ import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.migration.page.PageCompression;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
+import dev.stardust.migration.stream.StreamWriter;
 import dev.stardust.migration.worker.TestHost.Guest;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.qemu.Accelerator;
@@ -345,7 +346,7 @@ class MigrationOpsTest {
         ByteBuffer page = BufferUtil.allocateDirectAligned(4096, 4096);
         try (StreamTransport transport = StreamTransport.connect(Path.of(left.aeronFolder()), left.endpoint);
                 StreamSender sender = transport.openSender(session)) {
-            StreamOut out = new StreamOut(sender);
+            StreamOut out = new StreamOut(new StreamWriter(sender));
             try (PageEncoder encoder = new PageEncoder(
                     new PageRange(BufferUtil.address(page), 1),
                     null,

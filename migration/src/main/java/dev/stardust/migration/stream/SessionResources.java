@@ -1,4 +1,4 @@
-package dev.stardust.migration.worker;
+package dev.stardust.migration.stream;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -6,12 +6,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Closes the resources of a migration session in reverse order, and continues after errors. Not thread-safe. */
-final class SessionResources implements AutoCloseable {
+public final class SessionResources implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SessionResources.class);
 
     private final Deque<AutoCloseable> open = new ArrayDeque<>();
 
-    <T extends AutoCloseable> T add(T resource) {
+    public <T extends AutoCloseable> T add(T resource) {
         open.push(resource);
         return resource;
     }

@@ -1,0 +1,135 @@
+package dev.stardust.migration.stream;
+
+import dev.stardust.cluster.stream.PayloadWriter;
+import dev.stardust.cluster.stream.StreamException;
+import dev.stardust.cluster.stream.StreamException.Reason;
+import dev.stardust.cluster.stream.StreamIdle;
+import dev.stardust.cluster.stream.StreamSender;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.agrona.concurrent.IdleStrategy;
+
+/**
+ * Writes frames to the stream of a migration. One thread writes, and any thread may cancel.
+ * Cancellation uses a flag, because an interrupt would close any file that the thread is reading.
+ */
+public final class StreamWriter {
+    /** Fits Aeron's 1 MiB term buffers, which carry messages of up to an eighth of their size. */
+    public static final int FRAME_BYTES = 120 << 10;
+
+    private static final long CONNECT_MS = 10_000;
+
+    /** The target may be syncing a whole disk. */
+    private static final long STALL_MS = 60_000;
+
+    private static final long CANCEL_MS = 100;
+
+    /** The most idle time that the rate limiter makes up for with a burst. */
+    private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    private final StreamSender sender;
+    private final IdleStrategy idle = StreamIdle.alert();
+    private volatile boolean cancelled;
+
+    private long bytesPerSecond;
+    private long nextNs;
+
+    public StreamWriter(StreamSender sender) {
+        this.sender = sender;
+    }
+
+    public void cancel() {
+        cancelled = true;
+    }
+
+    /** Sets the bandwidth limit; 0 for none. */
+    public void pace(int mibPerSecond) {
+        bytesPerSecond = (long) mibPerSecond << 20;
+        nextNs = System.nanoTime();
+    }
+
+    private void awaitTurn(int bytes) {
+        nextNs = Math.max(nextNs, System.nanoTime() - BURST_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+        for (long leftNs = nextNs - System.nanoTime(); leftNs > 0 && !cancelled; leftNs = nextNs - System.nanoTime()) {
+            LockSupport.parkNanos(leftNs);
+        }
+    }
+
+    /** Waits until the target has connected. */
+    public void awaitTarget() {
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
+        idle.reset();
+        while (!sender.isConnected()) {
+            pause(
+                    deadlineNs,
+                    Reason.NOT_CONNECTED,
+                    () -> "the target did not respond on " + sender.session() + " within " + CONNECT_MS
+                            + " ms: check that its UDP port is reachable from the source host");
+        }
+    }
+
+    /** Returns the total size of the frames sent so far. */
+    public long bytes() {
+        return sender.sent().payloadBytes();
+    }
+
+    /** Waits until the target has applied all that was sent. */
+    public void awaitTaken() {
+        long mark = sender.mark();
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
+        while (!sender.isTaken(mark)) {
+            pause(
+                    deadlineNs,
+                    Reason.TIMEOUT,
+                    () -> "the target did not catch up on " + sender.session() + " within " + STALL_MS + " ms");
+        }
+    }
+
+    /** Sends the end of the stream. */
+    public void finish() {
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
+        while (true) {
+            checkCancelled();
+            try {
+                sender.finish(CANCEL_MS);
+                return;
+            } catch (StreamException e) {
+                if (e.reason() != Reason.TIMEOUT || System.nanoTime() - deadlineNs >= 0) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    /** Sends one frame, and blocks while the link is busy. */
+    public void send(int bytes, PayloadWriter payload) {
+        if (bytesPerSecond > 0) {
+            awaitTurn(bytes);
+        }
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
+        idle.reset();
+        checkCancelled();
+        while (!sender.offer(bytes, payload)) {
+            pause(
+                    deadlineNs,
+                    Reason.TIMEOUT,
+                    () -> "the target accepted no data on " + sender.session() + " for " + STALL_MS + " ms");
+        }
+    }
+
+    private void pause(long deadlineNs, Reason reason, Supplier<String> message) {
+        checkCancelled();
+        if (System.nanoTime() - deadlineNs >= 0) {
+            throw new StreamException(reason, message.get());
+        }
+        idle.idle();
+    }
+
+    private void checkCancelled() {
+        if (cancelled) {
+            throw new CancellationException("the transfer was stopped");
+        }
+    }
+}
