@@ -133,6 +133,7 @@ class BadInputTest {
         cli.run("run", "--name", "stays", "--memory", "32MiB").ok();
         cli.run("migrate", "stays", "--to", "absent").refused(NOT_FOUND, "no host absent", "stardust node ls");
         cli.run("migrate", "stays", "--to", "node-1").refused(CONFLICT, "is already on node-1");
+        cli.run("migrate", "stays").refused(6, "no other host");
         assertEquals("running", cluster.vm(node, "stays").path("state").asText());
         cli.run("rm", "--force", "stays").ok();
     }
@@ -156,7 +157,7 @@ class BadInputTest {
         cli.run("inspect", "").refused(3, "a name or id is empty");
         cli.run("ps", "--nod", "x").refused(USAGE, "--nod", "try: stardust ps --help");
         cli.run("pss").refused(USAGE, "pss");
-        cli.run("migrate", "x").refused(USAGE, "--to");
+        cli.run("migrate", "x", "--cancel", "--to", "y").refused(USAGE, "--to");
         cli.run("ps", "--node", "nowhere").refused(USAGE, "HOST:PORT");
         cli.run("run", "--name", "BAD").refused(USAGE, "BAD");
     }

@@ -91,8 +91,7 @@ class HostRemovalTest {
             nodes.start(last);
             nodes.awaitState(last, "member", LIMIT_MS);
             cli = Cli.of(nodes, last);
-            assertTrue(cli.run("drain", "node-1", "--watch").ok().out().contains("idle rests"));
-            cli.run("migrate", "web", "--to", "node-1").refused(6, "is drained");
+            cli.run("migrate", "web").ok();
             Cli.of(nodes, first).run("node", "leave").refused(4, "VM idle");
             cli.run("node", "rm", "node-1").refused(4, "is alive");
             awaitCopies(last);

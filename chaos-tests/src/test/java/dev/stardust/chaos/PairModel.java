@@ -54,7 +54,9 @@ final class PairModel {
         ALREADY_MOVED("is already on", 4),
         NEEDS_RESTART("without a restart", 4),
         CANCELLED("cancelled|stopp(ed|ing)|shutting down|removed|is gone", 4, 6),
-        MIGRATING("migrat(ing|ed|ion)|outgoing|incoming|moved", 4, 6),
+        MIGRATING("migrat(ing|ed|ion)|outgoing|incoming|mov(ed|ing)", 4, 6),
+        /** The VM changed its state after the way of its move was chosen. */
+        CHANGED("[Tt]ry again", 4, 6),
         BUSY("is busy|just changed|is (starting|restarting|being restored|being updated)", 4, 6);
 
         private final Pattern cause;
@@ -113,10 +115,13 @@ final class PairModel {
 
     record Outcome(Result first, Result second, State state) {}
 
-    /** A command that has taken {@code done} steps. Its result is null until it has ended. */
-    private record Progress(Command command, int done, Result result) {
+    /** A command that has taken {@code done} steps. Its result is null until it has ended.
+     *
+     * @param woke whether it is a migration that has woken the VM, and may still put it back to sleep
+     */
+    private record Progress(Command command, int done, Result result, boolean woke) {
         Progress end(Result how) {
-            return new Progress(command, done, how);
+            return new Progress(command, done, how, woke);
         }
     }
 
@@ -132,7 +137,7 @@ final class PairModel {
     /** @param wantedMib the memory that {@link Command#UPDATE} asks for */
     static Set<Outcome> outcomes(State before, Command first, Command second, int wantedMib) {
         PairModel model = new PairModel(wantedMib);
-        model.explore(before, new Progress(first, 0, null), new Progress(second, 0, null));
+        model.explore(before, new Progress(first, 0, null, false), new Progress(second, 0, null, false));
         return model.outcomes;
     }
 
@@ -146,15 +151,22 @@ final class PairModel {
 
     private void advance(State vm, Progress own, Progress other, BiConsumer<State, Progress> then) {
         if (own.result() != null) {
+            if (own.woke() && vm.phase() == Phase.RUNNING) {
+                then.accept(vm.in(Phase.SLEEPING), new Progress(own.command(), own.done(), own.result(), false));
+            }
             return;
         }
         List<Step> steps = own.command().steps;
         Step step = steps.get(own.done());
         Effect effect = apply(step, vm);
         boolean ends = effect.result() != Result.OK || own.done() + 1 == steps.size();
-        then.accept(effect.state(), new Progress(own.command(), own.done() + 1, ends ? effect.result() : null));
+        boolean woke = own.woke() || (own.command() == Command.MIGRATE && vm.phase() == Phase.SLEEPING);
+        then.accept(effect.state(), new Progress(own.command(), own.done() + 1, ends ? effect.result() : null, woke));
         if (other.result() == null) {
             interference(step, other.command()).forEach(result -> then.accept(vm, own.end(result)));
+            if (step == Step.MOVE && other.command() != Command.MIGRATE) {
+                then.accept(vm, own.end(Result.CHANGED));
+            }
         }
     }
 
@@ -204,7 +216,7 @@ final class PairModel {
             case MOVE ->
                 vm.moved()
                         ? new Effect(Result.ALREADY_MOVED, vm)
-                        : from(vm, new State(Phase.RUNNING, vm.memoryMib(), true, vm.rewound()), Phase.RUNNING);
+                        : ok(new State(phase, vm.memoryMib(), true, vm.rewound()));
             case REMOVE -> ok(State.GONE);
         };
     }

@@ -93,8 +93,9 @@ class UpkeepTest {
         operator.await("/vms/once", "state", "ended");
         assertTrue(operator.out("events again")
                 .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*request stop VM again, by \\S*127.0.0.1.*"));
-        String other = operator.of("once", "host").equals("node-1") ? "node-2" : "node-1";
-        operator.type("migrate once --to " + other).refused(4, "is ended", "only a running VM");
+        String before = operator.of("once", "host");
+        assertTrue(operator.out("migrate once").contains("once is ended on "));
+        assertNotEquals(before, operator.of("once", "host"));
         operator.out("deployment rm lives");
     }
 
@@ -262,8 +263,14 @@ class UpkeepTest {
     @Test
     @Tag("soak")
     void vmStoppedByADrainRestartsOnItsOwnOrAnotherHost() throws Exception {
-        operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
-        cluster.api().post("/nodes/node-3/labels", Map.of("labels", Map.of("ssd", "yes")));
+        cluster.api().post("/nodes/node-3/labels", Map.of("labels", Map.of("ssd", "yes", "gpu", "yes")));
+        operator.with(
+                        "deploy",
+                        file(
+                                "loyal",
+                                "",
+                                "name: loyal, restart: always, placement: {require: {gpu: 'yes'}}, args: rate_mibs=0"))
+                .ok();
         String picky = "name: picky, image: small, restart: always, placement: {require: {ssd: 'yes'}}";
         operator.with("deploy", file("picky", "", picky + ", args: rate_mibs=0 hb_ms=100 disk_kibs=256"))
                 .ok();
@@ -300,9 +307,8 @@ class UpkeepTest {
             operator.out("node ready node-3");
         }
         operator.await("/vms/loyal", "state", "running");
-        operator.out("rm --force loyal");
+        operator.out("deployment rm --force loyal");
         operator.out("deployment rm --force picky");
-        operator.out("snapshot rm picky-1");
     }
 
     @Test
@@ -361,9 +367,11 @@ class UpkeepTest {
                 .isPresent());
         Cli.Answer answer = operator.type("migrate brief --to node-2 --bandwidth 1MiB/s");
         // On a busy machine it may have ended before.
-        assertTrue(answer.err().matches("(?s).*(was not moved|only a running VM).*"), answer::toString);
+        assertTrue(
+                answer.err().matches("(?s).*(was not moved|only a running VM).*")
+                        || answer.out().contains("is ended on"),
+                answer::toString);
         operator.await("/vms/brief", "state", "ended");
-        operator.type("migrate brief --to node-2").refused(4, "only a running VM");
         operator.out("deployment rm brief");
     }
 

@@ -32,7 +32,7 @@ final class SoakParts {
             linux("systems", "Systems"),
             linux("servers", "OrdinaryServers|KernelChange"),
             linux("images", "PublishedImages|RemoteImage|Portable(Layers|Base)"),
-            linux("containers", "Container.*"),
+            linux("containers", "Container.*|MoveAnything"),
             linux("encryption", "Encrypt.*|DiskFull"),
             linux("secure-boot", "SecureBoot"),
             linux("memory", "PortableMemory.*"),

@@ -47,7 +47,7 @@ class ContainerClusterTest {
 
             user.out(run + "-d --name plain --host node-2 -p 8080:80 -v local:/data box busybox httpd -f -h /etc");
             user.shell("plain", "echo kept | busybox tee /file /data/file");
-            assertTrue(user.type("migrate plain --to node-3").err().contains("is a container"));
+            user.type("migrate plain --to node-1").refused(6, "node-1 cannot run containers");
             user.out("drain node-2 --watch");
             user.await("/vms/plain", "ready", "true");
             assertEquals("node-3", user.of("plain", "host"));

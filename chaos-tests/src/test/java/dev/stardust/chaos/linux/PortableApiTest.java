@@ -91,7 +91,9 @@ class PortableApiTest {
                 POST /vms/api/migrate {to: node-2}
                 POST /vms/api/console {session: api}
                 POST /clones {of: api-whole, names: [api-clone]}
-                POST /volumes {name: api, size: 16MiB}
+                POST /volumes {name: api, size: 16MiB, host: node-1}
+                POST /volumes/api/move {to: node-2}
+                GET /nodes/node-2/drain-plan?allow-restart=true
                 POST /uploads/UPLOAD/end?size=10
                 GET /uploads/UPLOAD/parts?offset=0
                 GET /snapshots/api-devices
@@ -102,7 +104,7 @@ class PortableApiTest {
                         .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
             // The other tests and soak tests of this class cover these routes.
-            if (!path.matches(".*/(stream|drain|backups)|/vms/.*/memory.*|/networks/.*")) {
+            if (!path.matches(".*/(stream|drain|drain-plan|backups)|/vms/.*/memory.*|/networks/.*")) {
                 api.ok("GET " + path.replaceAll("\\{\\w+}", "api"));
             }
         }

@@ -4,9 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.HexFormat;
 import java.util.List;
@@ -17,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Migrates a busy, self-checking Linux guest back and forth between two nodes. */
 @Tag("linux-portable")
@@ -66,6 +72,30 @@ class PortableMigrationTest {
     @Tag("soak")
     void busyGuestSurvivesRepeatedMigrations() throws Exception {
         migrate(4);
+    }
+
+    @Test
+    void programFilesInMemoryAreCompressedOnASlowLink(@TempDir Path directory) throws Exception {
+        int bytes = 32 << 20;
+        Path file = directory.resolve("classes");
+        try (InputStream classes = Files.newInputStream(Path.of(System.getProperty("java.home"), "lib", "modules"))) {
+            Files.write(file, classes.readNBytes(bytes));
+        }
+        pair.run("-d", "--name", "packed", "--host", pair.first().name(), "--tmpfs", "/m", "busybox", "sleep", "999")
+                .ok();
+        pair.cli().run("cp", file.toString(), "packed:/m/").ok();
+        String sum = pair.shell("packed", "md5sum /m/classes");
+        String result = pair.cli()
+                .run("migrate", "packed", "--bandwidth", "8MiB/s", "-q", "-o", "json")
+                .ok()
+                .out();
+        JsonNode first = new ObjectMapper().readTree(result).at("/rounds/0");
+        System.out.println("PortableMigrationTest: first round " + first);
+        long pageBytes = first.path("sent").asLong() * 4096;
+        assertTrue(pageBytes > bytes / 2 && first.path("bytes").asLong() < pageBytes * 3 / 5, result);
+        assertEquals(pair.second().name(), pair.vm("packed").path("host").asText());
+        assertEquals(sum, pair.shell("packed", "md5sum /m/classes"));
+        pair.remove("packed");
     }
 
     private void migrate(int moves) throws Exception {

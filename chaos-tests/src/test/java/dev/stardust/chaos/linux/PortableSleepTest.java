@@ -151,8 +151,7 @@ class PortableSleepTest {
         start("");
         pair.shell(VM, "cd /dev/shm; head -c 8000000 /dev/urandom >a; md5sum $PWD/a >sum");
         cli("pause sleeper").ok();
-        for (String refused : List.of(
-                "snapshot create sleeper", "migrate sleeper --to node-2", "update sleeper --cpus 2", "rm sleeper")) {
+        for (String refused : List.of("snapshot create sleeper", "update sleeper --cpus 2", "rm sleeper")) {
             Cli.Answer answer = cli(refused);
             assertTrue(answer.code() != 0 && answer.err().contains("paused"), answer::toString);
         }
@@ -165,7 +164,7 @@ class PortableSleepTest {
             cli("logs sleeper").ok();
             assertState("sleeping");
             cli(line).ok();
-            pair.awaitState(VM, "running");
+            pair.awaitState(VM, line.contains("node-2") ? "sleeping" : "running");
             pair.shell(VM, "md5sum -c /dev/shm/sum");
             if (line.startsWith("clone")) {
                 pair.shell("twin", "md5sum -c /dev/shm/sum");

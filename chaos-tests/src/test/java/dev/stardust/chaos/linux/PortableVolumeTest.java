@@ -100,6 +100,9 @@ class PortableVolumeTest {
         pair.cli().run("migrate", "reader", "--to", pair.first().name()).refused(6, "one is read-only");
         once("one:/data:ro", "ls /data").ok();
         pair.cli().run("start", "holder").refused(4, "volume one is in use", "reader");
+        String moved = pair.cli().runLong("migrate", "reader", "--restart").ok().out();
+        assertTrue(moved.contains("reader runs on " + pair.first().name() + ", together with holder: "), moved);
+        assertEquals("stopped", pair.vm("holder").path("state").asText());
         pair.remove("reader");
         pair.remove("holder");
         pair.cli().run("volume", "rm", "one").ok();

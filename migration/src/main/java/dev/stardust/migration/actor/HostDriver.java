@@ -61,6 +61,12 @@ public final class HostDriver implements WorkerDriver {
         return this;
     }
 
+    /** Sets whether paused and sleeping VMs migrate in that state, which all nodes must support. Call before use. */
+    public HostDriver keepingSuspended(BooleanSupplier allowed) {
+        copies.keepsSuspended = allowed;
+        return this;
+    }
+
     /** Sets a callback that runs before a worker opens a stream. Call before use. */
     public HostDriver announcing(Runnable stream) {
         copies.beforeStream = stream;

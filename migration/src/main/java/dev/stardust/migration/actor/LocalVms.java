@@ -1,21 +1,25 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MachineReport;
 import dev.stardust.migration.core.MachineReport.Kind;
-import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationTag;
 import dev.stardust.vm.actor.MovingVolumes;
+import dev.stardust.vm.actor.ReasonCode;
+import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -25,6 +29,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -37,7 +42,13 @@ final class LocalVms {
     static final Duration QUICK = Duration.ofSeconds(15);
 
     /** An upper bound only: the migration state machines time out first. */
-    static final Duration LONG = Duration.ofSeconds(Terms.LONGEST_S);
+    static final Duration LONG = Duration.ofDays(365);
+
+    /** The cluster state refuses a sleep until this host has seen the end of the migration. */
+    private static final RetryPolicy SLEEP_AGAIN = RetryPolicy.everyMs(300).attempts(3);
+
+    /** Shorter than the time for which the scheduler waits for the start of a migration. */
+    private static final Duration WAKE_TIMEOUT = Duration.ofSeconds(30);
 
     final String self;
     final Path aeronFolder;
@@ -48,6 +59,7 @@ final class LocalVms {
     final OfferedIndexes indexes = new OfferedIndexes();
     boolean encrypts;
     BooleanSupplier takesOver = () -> false;
+    BooleanSupplier keepsSuspended = () -> false;
     Runnable beforeStream = () -> {};
     Optional<MovingVolumes> volumes = Optional.empty();
     Optional<PageOffers> offers = Optional.empty();
@@ -149,6 +161,31 @@ final class LocalVms {
         return ask(done -> new HostActor.TakeIn(record, machine, () -> done.complete(true)));
     }
 
+    CompletionStage<?> wake(String vm) {
+        CompletableFuture<VmReply> awake = new CompletableFuture<>();
+        host.tell(new SleepRequest.Wake(vm, awake::complete));
+        VmReply late = VmReply.failed(
+                vm,
+                ErrorCode.TIMEOUT,
+                "cannot migrate VM " + vm + ": it has not woken yet. Try again when it is running");
+        return awake.completeOnTimeout(late, WAKE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .thenAccept(VmReply::orThrow);
+    }
+
+    /** Puts a VM that woke for its migration back to sleep, in the background. A VM with open connections stays awake, and so does one that only waited for memory. */
+    void sleepAgain(String vm, VmRecord.Suspended before) {
+        if (before != null
+                && before.state() == VmState.SLEEPING
+                && before.reasonCode() != ReasonCode.WAITING_FOR_MEMORY) {
+            SleepRequest.Reason why = new SleepRequest.Reason(before.reason(), before.reasonCode());
+            var unused = SLEEP_AGAIN.repeatUntil(VmReply::ok, () -> {
+                CompletableFuture<VmReply> asleep = new CompletableFuture<>();
+                host.tell(new SleepRequest.Sleep(vm, why, asleep::complete));
+                return asleep;
+            });
+        }
+    }
+
     /** Applies a lifecycle event. Fails if the event is not valid in the VM's current state. */
     CompletionStage<VmReply> step(String vm, VmEvent event, VmRecord record) {
         return stepIfApplies(vm, event, record).thenApply(reply -> {
@@ -167,7 +204,7 @@ final class LocalVms {
     private <T> CompletionStage<T> ask(Function<CompletableFuture<T>, HostActor.Command> message) {
         CompletableFuture<T> answer = new CompletableFuture<>();
         host.tell(message.apply(answer));
-        return answer.orTimeout(QUICK.toMillis(), java.util.concurrent.TimeUnit.MILLISECONDS);
+        return answer.orTimeout(QUICK.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     static WorkerResult handedOver(JsonNode reply) {

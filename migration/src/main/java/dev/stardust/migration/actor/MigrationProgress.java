@@ -33,7 +33,8 @@ public record MigrationProgress(
         int slowedPercent,
         RoundSoFar going)
         implements ClusterMessage {
-    static final MigrationProgress UNKNOWN =
+    /** The response of a host that does not know the migration. */
+    public static final MigrationProgress UNKNOWN =
             new MigrationProgress(false, "", "this host has no record of the migration", "", List.of(), false, 0, 0);
 
     public MigrationProgress {

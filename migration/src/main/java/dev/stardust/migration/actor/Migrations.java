@@ -128,6 +128,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         private final boolean source;
         private final Set<Object> timers = new HashSet<>();
         private int mibPerSecond;
+        private boolean hasTimeout;
         /** The name of the target host; null unless this process has started the migration. */
         private String target;
 
@@ -242,9 +243,14 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         progress.open(attempt.id());
         m.order().replyTo().tell(new Answer(null, ""));
         Terms terms = m.order().terms();
-        begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
+        MigrationLimits own = terms.over(limits);
+        if (SuspendedOffer.in(m.spec()).isPaused()) {
+            own = own.withoutDowntimeLimit(); // Throttling would resume the guest.
+        }
+        begin(MigrationSourceCore.start(attempt, m.spec(), own), attempt.vm(), attempt.id(), true);
         Run run = runs.get(attempt.vm());
         run.mibPerSecond = terms.mibPerSecond();
+        run.hasTimeout = terms.timeoutS() > 0;
         run.target = Picture.of(registry.now()).hostName(attempt.target());
         timers.startTimerWithFixedDelay(run.timer(PROGRESS_TIMER), new PollProgress(attempt), PROGRESS_POLL_INTERVAL);
         return this;
@@ -271,6 +277,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onPollProgress(PollProgress m) {
+        Run run = runs.get(m.attempt().vm());
+        if (run != null && !run.hasTimeout && progress.isStalled(run.attempt, System.nanoTime())) {
+            later(
+                    run,
+                    new Event.Cancel("the migration made no progress for " + ProgressTracker.STALL_LIMIT.toMinutes()
+                            + " minutes: see the logs of both hosts, or wait longer with --timeout"));
+        }
         worker.soFar(m.attempt()).thenAccept(round -> me.tell(new RoundProgress(m.attempt(), round)));
         return this;
     }

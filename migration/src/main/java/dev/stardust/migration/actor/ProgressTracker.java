@@ -15,10 +15,14 @@ import java.util.Map;
 
 /** Records the progress of this host's recent outgoing migrations, for clients to query. */
 final class ProgressTracker {
+    /** A migration that has sent nothing for this long is stalled. Its target may first have to fetch saved memory. */
+    static final Duration STALL_LIMIT = Duration.ofMinutes(10);
+
     private static final int MAX_ENTRIES = 200;
 
     private static final class AttemptProgress {
         private final long startedNs = System.nanoTime();
+        private long advancedNs = startedNs;
         private MigrationPhase phase = MigrationPhase.OPENING;
         private String detail = "";
         private String outcome = "";
@@ -54,6 +58,7 @@ final class ProgressTracker {
     void round(String attempt, RoundStats stats, boolean last) {
         AttemptProgress page = pages.get(attempt);
         if (page != null) {
+            page.advancedNs = System.nanoTime();
             page.rounds.add(stats);
             Measurements.count(Measurements.Counted.MIGRATION_BYTES, stats.wireBytes());
             page.last = last;
@@ -63,8 +68,16 @@ final class ProgressTracker {
     void roundProgress(String attempt, RoundSoFar round) {
         AttemptProgress page = pages.get(attempt);
         if (page != null) {
+            if (round.round() != page.going.round() || round.done() != page.going.done()) {
+                page.advancedNs = System.nanoTime();
+            }
             page.going = round;
         }
+    }
+
+    boolean isStalled(String attempt, long nowNs) {
+        AttemptProgress page = pages.get(attempt);
+        return page != null && nowNs - page.advancedNs > STALL_LIMIT.toNanos();
     }
 
     void decided(String attempt, Convergence.Decision decision) {

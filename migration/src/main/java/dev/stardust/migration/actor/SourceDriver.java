@@ -13,6 +13,7 @@ import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.MigrationTag;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -23,19 +24,37 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Executes the source side's migration commands on this host's workers and files. */
 final class SourceDriver {
     private final LocalVms copies;
+
+    /** The VMs that were woken for their current migration. */
+    private final Map<String, VmRecord.Suspended> woken = new ConcurrentHashMap<>();
 
     SourceDriver(LocalVms copies) {
         this.copies = copies;
     }
 
     CompletionStage<String> offered(String vm, String spec) {
-        return copies.lookup(vm)
-                .thenAccept(kept -> kept.ifPresent(SourceDriver::requireRunning))
-                .thenCompose(runs -> copies.vmHost.find(vm))
+        return copies.lookup(vm).thenCompose(kept -> {
+            SuspendedOffer state = kept.map(this::stateOf).orElse(new SuspendedOffer(null));
+            woken.compute(vm, (name, earlier) -> state.isSleeping() ? state.suspended() : null);
+            CompletionStage<?> awake = state.isSleeping() ? copies.wake(vm) : CompletableFuture.completedStage(null);
+            return awake.thenCompose(done -> describe(vm, spec))
+                    .thenApply(state::addedTo)
+                    .whenComplete((offer, failure) -> {
+                        if (failure != null) {
+                            copies.sleepAgain(vm, woken.remove(vm));
+                        }
+                    });
+        });
+    }
+
+    private CompletionStage<String> describe(String vm, String spec) {
+        return copies.vmHost
+                .find(vm)
                 .thenApply(record -> record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class)))
                 .thenApply(copies.vmHost::made)
                 .thenCompose(is -> copies.volumes
@@ -43,12 +62,15 @@ final class SourceDriver {
                         .orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
     }
 
-    private static void requireRunning(VmRecord vm) {
-        if (vm.state() != VmState.RUNNING) {
+    private SuspendedOffer stateOf(VmRecord vm) {
+        SuspendedOffer state = SuspendedOffer.of(vm);
+        if (vm.state() != VmState.RUNNING && (state.suspended() == null || !copies.keepsSuspended.getAsBoolean())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm.name() + " is " + vm.state().label() + ": only a running VM can be migrated");
+                    "VM " + vm.name() + " is " + vm.state().label()
+                            + ": only a running VM can be migrated live. Try again when 'stardust ps' shows another state");
         }
+        return state;
     }
 
     CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
@@ -82,7 +104,8 @@ final class SourceDriver {
                 });
         CompletionStage<?> started = able.thenCompose(
                         known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
-                .thenCompose(begun -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
+                .thenCompose(begun -> requireStateAsOffered(command))
+                .thenCompose(same -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
                 .thenCompose(tagged -> machine.request(
                         MigrationOps.SEND_START,
                         new MigrationOps.SendStart(copies.aeronFolder.toString(), command.session()),
@@ -91,6 +114,20 @@ final class SourceDriver {
                 .<CompletionStage<?>>map(pages -> pages.send(machine, command.session(), target, started))
                 .orElse(started)
                 .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    /** The saved record keeps the state from before the migration. */
+    private CompletionStage<?> requireStateAsOffered(WorkerCommand.StartSend command) {
+        boolean offeredPaused = SuspendedOffer.in(command.session()).isPaused();
+        return copies.vmHost.find(command.attempt().vm()).thenAccept(saved -> {
+            if (offeredPaused != saved.filter(SourceDriver::isPaused).isPresent()) {
+                throw new IllegalStateException("the VM was paused or unpaused while the migration started: try again");
+            }
+        });
+    }
+
+    private static boolean isPaused(VmRecord vm) {
+        return vm.state() == VmState.PAUSED;
     }
 
     private RemoteMachine machineAt(String vm, long epoch) {
@@ -133,19 +170,35 @@ final class SourceDriver {
         RemoteMachine machine = found.get();
         return machine.request(MigrationOps.SEND_STOP, Map.of(), LocalVms.QUICK)
                 .thenCompose(stopped -> copies.lookup(attempt.vm()))
-                .thenCompose(record -> {
-                    VmRecord back = record.orElseThrow(
-                                    () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
-                            .at(command.epoch());
-                    return copies.vmHost
-                            .save(back.in(VmState.RUNNING, ""))
-                            .thenCompose(saved -> copies.withVolumes(moving -> moving.stays(back)))
-                            .thenCompose(kept -> machine.place(command.epoch(), ""))
-                            .thenCompose(placed -> machine.resume())
-                            .thenCompose(runs -> copies.stepIfApplies(
-                                    attempt.vm(), new VmEvent.OutgoingAborted("the migration was aborted"), back));
-                })
-                .thenApply(done -> new WorkerResult.Ok());
+                .thenCompose(record -> copies.vmHost.find(attempt.vm()).thenCompose(saved -> {
+                    VmRecord now = record.orElseThrow(
+                            () -> new IllegalStateException("this host has no record of VM " + attempt.vm()));
+                    Optional<VmRecord> paused = saved.filter(SourceDriver::isPaused);
+                    boolean begun = now.state() == VmState.OUTGOING || LocalVms.belongsTo(machine.tag(), attempt);
+                    // Until the migration has begun, a user may be unpausing the VM.
+                    return !begun && (paused.isPresent() || isPaused(now))
+                            ? CompletableFuture.completedStage(null)
+                            : stay(
+                                    machine,
+                                    paused.orElse(now.in(VmState.RUNNING, "")).at(command.epoch()));
+                }))
+                .thenApply(done -> {
+                    copies.sleepAgain(attempt.vm(), woken.remove(attempt.vm()));
+                    return new WorkerResult.Ok();
+                });
+    }
+
+    /** Returns the VM to the state of the record: running or paused. */
+    private CompletionStage<VmReply> stay(RemoteMachine machine, VmRecord back) {
+        VmEvent event = isPaused(back)
+                ? new VmEvent.Paused(back.reason(), back.reasonCode())
+                : new VmEvent.OutgoingAborted("the migration was aborted");
+        return copies.vmHost
+                .save(back)
+                .thenCompose(saved -> copies.withVolumes(moving -> moving.stays(back)))
+                .thenCompose(kept -> machine.place(back.epoch(), ""))
+                .thenCompose(placed -> isPaused(back) ? CompletableFuture.completedStage(null) : machine.resume())
+                .thenCompose(runs -> copies.stepIfApplies(back.name(), event, back));
     }
 
     /** Handles a VM without a machine: its guest has exited in the meantime, or the VM was removed. */
@@ -191,6 +244,7 @@ final class SourceDriver {
     }
 
     CompletionStage<WorkerResult> discard(Attempt attempt) {
+        woken.remove(attempt.vm());
         return cacheMemory(attempt).thenCompose(kept -> copies.discard(attempt, new VmEvent.OutgoingDone()));
     }
 }

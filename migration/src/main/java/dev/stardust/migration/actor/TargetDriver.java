@@ -14,6 +14,7 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationTag;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.MachineInfo;
@@ -54,11 +55,12 @@ final class TargetDriver {
 
     private CompletionStage<WorkerResult> prepareIncoming(WorkerCommand.PrepareIncoming command) {
         Attempt attempt = command.attempt();
+        SuspendedOffer state = SuspendedOffer.in(command.spec());
         VmRecord record = VmRecord.incoming(
                 attempt.vm(),
                 Json.read(command.spec(), ResolvedSpec.class),
                 attempt.epoch() + 1,
-                new VmRecord.Arrival(attempt.id(), BootId.current()));
+                new VmRecord.Arrival(attempt.id(), BootId.current(), state.suspended()));
         return copies.lookup(attempt.vm())
                 .thenCompose(before -> {
                     if (before.isPresent()
@@ -73,7 +75,15 @@ final class TargetDriver {
                         .map(pages -> receiveWithPageReuse(pages, record, command))
                         .orElseGet(() ->
                                 incoming(record, command).thenCompose(machine -> receive(machine, List.of(), false))))
-                .thenApply(WorkerResult.Session::new);
+                .thenApply(session ->
+                        new WorkerResult.Session(state.isPaused() ? forPausedGuest(state, session) : session));
+    }
+
+    /** A handover would resume the guest. */
+    private static String forPausedGuest(SuspendedOffer state, String session) {
+        return state.addedTo(Json.read(session, ObjectNode.class)
+                .put(MigrationOps.TAKES_OVER, false)
+                .toString());
     }
 
     private CompletionStage<String> receiveWithPageReuse(
@@ -143,13 +153,23 @@ final class TargetDriver {
                     VmRecord now = record.orElseThrow(
                                     () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
                             .startedFor(attempt.id(), command.epoch());
+                    boolean paused = now.state() == VmState.PAUSED;
+                    VmEvent arrived = paused
+                            ? new VmEvent.Paused(now.reason(), now.reasonCode())
+                            : new VmEvent.IncomingDone(command.epoch());
                     return copies.vmHost
                             .markStarted(attempt.vm())
-                            .thenCompose(marked -> resumeUnlessExited(machine))
+                            .thenCompose(marked ->
+                                    paused ? CompletableFuture.completedStage(null) : resumeUnlessExited(machine))
                             .thenCompose(runs -> ifKnown(machine, MigrationOps.RECEIVE_SETTLE))
                             .thenCompose(settled -> machine.place(command.epoch(), ""))
-                            .thenCompose(placed ->
-                                    copies.stepIfApplies(attempt.vm(), new VmEvent.IncomingDone(command.epoch()), now));
+                            .thenCompose(placed -> copies.stepIfApplies(attempt.vm(), arrived, now))
+                            .thenAccept(reply -> {
+                                if (reply.ok() && now.arrival() != null) {
+                                    copies.sleepAgain(
+                                            attempt.vm(), now.arrival().suspended());
+                                }
+                            });
                 })
                 .thenCompose(done -> machine.status())
                 .thenApply(status -> {

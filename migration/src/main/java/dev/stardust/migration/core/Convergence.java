@@ -62,27 +62,28 @@ public final class Convergence {
                     : new Decision(Step.FINAL, estimateMs, "the remaining pages can be sent within the downtime goal");
         }
         int steps = steps(rounds);
-        String spent = null;
-        if (rounds.size() >= limits.maxRounds()) {
-            spent = "round limit " + limits.maxRounds() + " reached";
-        } else if (steps > 0 || withoutProgress(rounds) >= limits.stalledRounds()) {
-            spent = "no progress in " + limits.stalledRounds() + " rounds";
+        String stalled = "no progress in " + limits.stalledRounds() + " rounds";
+        if (estimateMs <= limits.downtimeLimitMs()) {
+            if (rounds.size() >= limits.maxRounds()) {
+                return new Decision(Step.FINAL, estimateMs, "round limit " + limits.maxRounds() + " reached");
+            }
+            if (steps > 0 || withoutProgress(rounds) >= limits.stalledRounds()) {
+                return new Decision(Step.FINAL, estimateMs, stalled);
+            }
         }
-        if (spent == null) {
+        if (steps == 0) {
             return new Decision(Step.CONTINUE, estimateMs, "");
         }
-        if (estimateMs <= limits.downtimeLimitMs()) {
-            return new Decision(Step.FINAL, estimateMs, spent);
-        }
-        if (rounds.size() < limits.maxRounds() && steps <= STEPS.size()) {
+        if (steps <= STEPS.size()) {
             int holdMs = (int) Math.max(1, Math.min(LONGEST_HOLD_MS, limits.downtimeLimitMs() / 2));
             return new Decision(Step.CONTINUE, estimateMs, "", new Slowing(STEPS.get(steps - 1), holdMs));
         }
         return new Decision(
                 Step.GIVE_UP,
                 estimateMs,
-                "not converging: " + spent + (steps > STEPS.size() ? ", even with the guest throttled," : "")
-                        + " and the guest would be paused for about " + estimateMs + " ms, more than the limit of "
+                "not converging: " + stalled
+                        + ", even with the guest throttled, and the guest would be paused for about " + estimateMs
+                        + " ms, more than the limit of "
                         + limits.downtimeLimitMs()
                         + " ms. Raise --max-downtime (or --downtime-limit-ms of the source node), or lower the"
                         + " guest's write rate");

@@ -12,13 +12,13 @@ package dev.stardust.migration.core;
  * @param askMs the interval at which the source asks the target, after the commit, whether the guest runs
  * @param retryMs the delay before a transaction, a read or a worker command is retried
  * @param totalTimeoutMs the timeout for everything up to the commit
- * @param maxRounds the maximum number of rounds while the guest runs
+ * @param maxRounds after this many rounds, the guest is paused as soon as the downtime limit allows it
  * @param stalledRounds the number of consecutive rounds without progress after which the migration counts as
  *     stalled
  * @param downtimeGoalMs the guest is paused once the estimated downtime is at most this, unless rounds still halve
  *     the estimate
- * @param downtimeLimitMs when the rounds are used up, the guest is paused if the estimated downtime is at most
- *     this; otherwise the migration is aborted
+ * @param downtimeLimitMs when the rounds stall or are used up, the guest is paused if the estimated downtime is at
+ *     most this; otherwise it is throttled
  */
 public record MigrationLimits(
         long offerResendMs,
@@ -34,6 +34,9 @@ public record MigrationLimits(
         int stalledRounds,
         long downtimeGoalMs,
         long downtimeLimitMs) {
+
+    /** The {@code totalTimeoutMs} of a migration that may take as long as it makes progress. */
+    public static final long NO_TIMEOUT = Long.MAX_VALUE;
 
     public MigrationLimits {
         requirePositive("offerResendMs", offerResendMs);
@@ -56,12 +59,17 @@ public record MigrationLimits(
 
     /** Returns limits that suit a busy host on a LAN. */
     public static MigrationLimits defaults() {
-        return new MigrationLimits(500, 1_000, 15_000, 20_000, 10_000, 500, 500, 300, 600_000, 30, 3, 8, 1_000);
+        return new MigrationLimits(500, 1_000, 15_000, 20_000, 10_000, 500, 500, 300, NO_TIMEOUT, 30, 3, 8, 1_000);
     }
 
     /** Returns a copy with a different downtime limit. */
     public MigrationLimits withDowntimeLimit(long limitMs) {
         return with(totalTimeoutMs, downtimeGoalMs, limitMs);
+    }
+
+    /** Returns a copy for a guest that is paused anyway: the last round follows the first. */
+    public MigrationLimits withoutDowntimeLimit() {
+        return with(totalTimeoutMs, Long.MAX_VALUE, Long.MAX_VALUE);
     }
 
     MigrationLimits with(long totalMs, long goalMs, long limitMs) {

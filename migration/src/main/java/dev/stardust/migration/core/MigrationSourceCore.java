@@ -226,7 +226,9 @@ public final class MigrationSourceCore extends SourceCompletion {
             return;
         }
         enter(MigrationPhase.PREPARING, "");
-        setTimer(TOTAL_TIMER, limits.totalTimeoutMs());
+        if (limits.totalTimeoutMs() != MigrationLimits.NO_TIMEOUT) {
+            setTimer(TOTAL_TIMER, limits.totalTimeoutMs());
+        }
         setTimer(SILENT_TIMER, limits.peerSilentMs());
         setTimer(BEAT_TIMER, limits.beatMs());
         offer();

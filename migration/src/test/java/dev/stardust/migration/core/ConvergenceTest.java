@@ -53,11 +53,14 @@ final class ConvergenceTest {
     }
 
     @Test
-    void givesUpAboveLimitWithAdvice() {
-        Convergence.Decision hopeless = decide(10, 90_000, 70_000, 50_000, 40_000, 30_000, 20_000);
-        assertEquals(Step.GIVE_UP, hopeless.step());
-        assertTrue(hopeless.reason().contains("round limit 6"), hopeless.reason());
-        assertTrue(hopeless.reason().contains("Raise --max-downtime"), hopeless.reason());
+    void continuesPastTheRoundLimitWhileTheRestShrinks() {
+        assertEquals(
+                Step.CONTINUE,
+                decide(10, 90_000, 70_000, 50_000, 40_000, 30_000, 20_000, 15_000)
+                        .step());
+        Convergence.Decision fits = decide(10, 90_000, 70_000, 50_000, 40_000, 30_000, 20_000, 15_000, 9_000);
+        assertEquals(Step.FINAL, fits.step());
+        assertEquals("round limit 6 reached", fits.reason());
     }
 
     @Test
@@ -78,7 +81,7 @@ final class ConvergenceTest {
 
         rounds.set(8, round(9, 1_000, 10_000, 30_000));
         assertEquals(Step.GIVE_UP, patient.decide(rounds).step());
-        assertTrue(patient.decide(rounds).reason().contains("even with the guest throttled"));
+        assertTrue(patient.decide(rounds).reason().matches(".*even with the guest throttled.*Raise --max-downtime.*"));
     }
 
     /**

@@ -17,6 +17,7 @@ import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
@@ -72,6 +73,7 @@ final class OpenApi {
             Usage.class,
             Uploads.class,
             Vms.class,
+            Moves.class,
             Volumes.class);
 
     private final Routes routes;

@@ -1,11 +1,16 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
 import java.io.PrintWriter;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -17,10 +22,11 @@ import picocli.CommandLine.Spec;
         name = "migrate",
         mixinStandardHelpOptions = true,
         description = {
-            "Live-migrate a running VM to another host.",
+            "Move a VM to another host.",
+            "A running VM migrates live. A stopped, paused or sleeping VM keeps its state, and a container is restarted. VMs that share a volume move together.",
             "The migration continues if you interrupt this command. Use --cancel to stop it."
         },
-        footer = {"stardust migrate web --to node-2", "stardust migrate web --cancel"})
+        footer = {"stardust migrate web --to node-2", "stardust migrate web", "stardust migrate web --cancel"})
 final class MigrateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -31,8 +37,20 @@ final class MigrateCommand implements Callable<Integer> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
-    @Option(names = "--to", paramLabel = "HOST", description = "Migrate the VM to this host.")
+    @Option(
+            names = "--to",
+            paramLabel = "HOST",
+            description = "Move the VM to this host (default: the scheduler chooses).")
     private String to;
+
+    @Option(
+            names = "--restart",
+            description =
+                    "Shut the VM down, copy its disks and start it on the target. This moves VMs that cannot migrate live.")
+    private boolean restart;
+
+    @Option(names = "--verbose", description = "Print each copy round on a terminal too, instead of a progress bar.")
+    private boolean verbose;
 
     @Option(
             names = "--max-downtime",
@@ -44,7 +62,7 @@ final class MigrateCommand implements Callable<Integer> {
     @Option(
             names = "--timeout",
             paramLabel = "TIME",
-            description = "Cancel the migration if it takes longer than this, such as 90s or 1h (default: 10m).")
+            description = "Cancel the migration if it takes longer than this, such as 90s or 1h (default: none).")
     private String timeout;
 
     @Option(
@@ -65,54 +83,59 @@ final class MigrateCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintWriter out = spec.commandLine().getOut();
-        if (cancel == (to != null)) {
-            throw new CliException(CliException.USAGE, "specify either --to HOST or --cancel");
+        if (cancel && (to != null || restart)) {
+            throw new CliException(CliException.USAGE, "--cancel cannot be combined with --to or --restart");
         }
         Vms.Migrate asked = new Vms.Migrate(
                 to,
                 number("--max-downtime", downtime, "ms"),
                 timeout == null ? null : Units.seconds("--timeout", timeout),
-                number("--bandwidth", bandwidth, "MiB/s"));
+                number("--bandwidth", bandwidth, "MiB/s"),
+                restart ? true : null);
         ApiClient client = node.client();
         if (cancel) {
             Named stays = client.ask(Vms.CANCEL_MIGRATION, null, vm);
             output.print(out, stays, o -> o.println(stays.name()));
             return 0;
         }
+        Migration result;
+        try (MoveBars bars = new MoveBars(spec.commandLine().getErr())) {
+            Consumer<Migration> progress = output.quiet()
+                    ? soFar -> {}
+                    : !verbose && output.isTable() && Terminal.interactive() ? bars::show : rounds(out);
+            result = Interruption.noting(
+                    "the migration continues in the background: cancel it with 'stardust migrate " + vm + " --cancel'",
+                    () -> Jobs.run(client, Vms.MIGRATE, asked, vm, progress, vm));
+        }
+        output.print(out, result, o -> o.println(summary(result)));
+        return 0;
+    }
+
+    /** Returns a listener that prints each round once. */
+    private Consumer<Migration> rounds(PrintWriter out) {
         int[] shown = {0};
         RoundProgressPrinter going = new RoundProgressPrinter(spec.commandLine().getErr());
-        Migration result = Interruption.noting(
-                "the migration continues in the background: cancel it with 'stardust migrate " + vm + " --cancel'",
-                () -> Jobs.run(
-                        client,
-                        Vms.MIGRATE,
-                        asked,
-                        vm,
-                        soFar -> {
-                            for (; shown[0] < soFar.rounds().size(); shown[0]++) {
-                                Round round = soFar.rounds().get(shown[0]);
-                                if (!output.quiet()) {
-                                    boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
-                                    output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
-                                }
-                            }
-                            if (!output.quiet()) {
-                                going.accept(soFar.going());
-                            }
-                        },
-                        vm));
-        output.print(
-                out,
-                result,
-                o -> o.printf(
-                        "%s runs on %s: %d ms in total, %s sent, paused for %.1f ms%s%n",
-                        result.vm(),
-                        result.to(),
-                        result.totalMs(),
-                        Units.bytes(result.bytes()),
-                        result.pausedUs() / 1000.0,
-                        slowed(result)));
-        return 0;
+        return soFar -> {
+            for (; shown[0] < soFar.rounds().size(); shown[0]++) {
+                Round round = soFar.rounds().get(shown[0]);
+                boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
+                output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
+            }
+            going.accept(soFar.going());
+        };
+    }
+
+    static String summary(Migration move) {
+        Moves.Outcome outcome =
+                Objects.requireNonNullElse(move.outcome(), new Moves.Outcome(Moves.LIVE, "running", List.of()));
+        boolean runs = outcome.state().equals("running");
+        return move.vm() + (runs ? " runs" : " is " + outcome.state()) + " on " + move.to()
+                + (outcome.alongside().isEmpty() ? "" : ", together with " + String.join(", ", outcome.alongside()))
+                + ": " + move.totalMs() + " ms in total, " + Units.bytes(move.bytes()) + " sent"
+                + (outcome.method().equals(Moves.RESTART) ? ", restarted" : "")
+                + (runs && outcome.method().equals(Moves.LIVE)
+                        ? String.format(Locale.ROOT, ", paused for %.1f ms", move.pausedUs() / 1000.0) + slowed(move)
+                        : "");
     }
 
     private static String outlook(Migration soFar) {
@@ -123,7 +146,7 @@ final class MigrateCommand implements Callable<Integer> {
         return move.slowedPercent() == 0 ? "" : ", guest throttled by " + move.slowedPercent() + " %";
     }
 
-    private static Integer number(String option, String text, String unit) {
+    static Integer number(String option, String text, String unit) {
         if (text != null && !text.matches("[0-9]{1,9}(" + unit + ")?")) {
             throw new CliException(
                     CliException.USAGE,

@@ -36,6 +36,10 @@ final class OutputOptions {
         return quiet;
     }
 
+    boolean isTable() {
+        return form == Form.table && template == null;
+    }
+
     /** Prints {@code answer} as JSON, or lets {@code table} print it. */
     void print(PrintWriter out, Object answer, Consumer<PrintWriter> table) {
         if (template != null && !template.equals("json")) {

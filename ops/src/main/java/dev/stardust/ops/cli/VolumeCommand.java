@@ -34,6 +34,7 @@ import picocli.CommandLine.Parameters;
             VolumeCommand.Seal.class,
             VolumeCommand.Reset.class,
             VolumeCommand.Resize.class,
+            VolumeMoveCommand.class,
             VolumeCommand.Dedup.class,
             VolumeListCommands.Remove.class,
             VolumeDataCommands.Read.class,

@@ -9,9 +9,11 @@ import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
 import dev.stardust.ops.vm.MigrationClient;
 import dev.stardust.scheduler.placement.DrainPlan;
-import dev.stardust.vm.actor.VmView;
+import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
 import java.util.List;
@@ -21,20 +23,26 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Starts, describes and cancels the drains of hosts. */
 public record HostDrains(Supplier<Member> node) {
-    /** A repeated request without a deadline keeps the existing deadline. */
-    public CompletionStage<Drain> drain(String name, Integer seconds) {
+    /** A repeated request keeps the existing deadline and permission to restart, unless it has its own. */
+    public CompletionStage<Drain> drain(String name, Integer seconds, boolean allowRestart) {
 
         return node.get()
                 .catalog()
                 .change("draining " + name, picture -> {
                     String host = picture.hostNamed(name);
                     picture.requireUpgraded();
-                    DrainEntry drain = seconds == null
-                            ? picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null))
-                            : new DrainEntry(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));
+                    if (allowRestart) {
+                        picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
+                    }
+                    DrainEntry before = picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
+                    DrainEntry timed = seconds == null
+                            ? before
+                            : before.until(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));
+                    DrainEntry drain = allowRestart ? timed.allowingRestart() : timed;
                     return new Change<>(
                             List.of(picture.unchanged(Kind.HOSTS, host), picture.unchanged(Kind.DRAINS, host)),
                             List.of(Kind.DRAINS.put(host, drain)),
@@ -56,12 +64,12 @@ public record HostDrains(Supplier<Member> node) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
             String host = picture.hostNamed(name);
-            Long stopAtMs = picture.find(Kind.DRAINS, host)
+            DrainEntry drain = picture.find(Kind.DRAINS, host)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
                             "host " + name + " is not being drained: run 'stardust drain " + name
-                                    + "' to start a drain"))
-                    .stopAtMs();
+                                    + "' to start a drain"));
+            Long stopAtMs = drain.stopAtMs();
             String deadline =
                     stopAtMs == null ? null : Instant.ofEpochMilli(stopAtMs).toString();
             if (!picture.living().contains(host)) {
@@ -72,19 +80,22 @@ public record HostDrains(Supplier<Member> node) {
                     .look(host)
                     .exceptionally(silent -> Map.of())
                     .thenCompose(views -> {
-                        List<CompletableFuture<Leaving>> vms =
-                                DrainPlan.of(picture, host, views, System.currentTimeMillis()).stream()
-                                        .map(step -> describe(picture, host, step, views.get(step.vm())))
-                                        .toList();
-                        return CompletableFuture.allOf(vms.toArray(CompletableFuture[]::new))
-                                .thenApply(done -> new Drain(
-                                        picture.hostName(host),
-                                        deadline,
-                                        vms.stream()
-                                                .map(CompletableFuture::join)
-                                                .toList()));
+                        DrainPlan plan = new DrainPlan(picture, host, drain, views, System.currentTimeMillis());
+                        return all(plan.vms().stream().map(step -> describe(picture, host, plan, step)))
+                                .thenCombine(
+                                        all(plan.volumes().stream()
+                                                .map(step -> withPercent(
+                                                        picture, host, step, MoveEntry.nameOfVolume(step.vm())))),
+                                        (vms, volumes) -> new Drain(picture.hostName(host), deadline, vms, volumes));
                     });
         });
+    }
+
+    private static CompletableFuture<List<Leaving>> all(Stream<CompletionStage<Leaving>> stages) {
+        List<CompletableFuture<Leaving>> each =
+                stages.map(CompletionStage::toCompletableFuture).toList();
+        return CompletableFuture.allOf(each.toArray(CompletableFuture[]::new))
+                .thenApply(done -> each.stream().map(CompletableFuture::join).toList());
     }
 
     /** The VMs of a drained host whose node is down. */
@@ -98,9 +109,10 @@ public record HostDrains(Supplier<Member> node) {
     }
 
     /** Only the source host knows why a migration failed. */
-    private CompletableFuture<Leaving> describe(Picture picture, String host, DrainPlan.Step step, VmView view) {
-        boolean waitsToMigrate = step.fate() == DrainPlan.Fate.QUEUED
-                || (step.fate() == DrainPlan.Fate.STUCK && !DrainPlan.isRelocatable(picture, view));
+    private CompletionStage<Leaving> describe(Picture picture, String host, DrainPlan plan, DrainPlan.Step step) {
+        boolean waitsToMigrate = plan.moveOf(step.vm())
+                .filter(move -> move.method() == MovePlan.Method.LIVE)
+                .isPresent();
         return picture.find(Kind.MIGRATIONS, step.vm())
                 .filter(last -> waitsToMigrate && "aborted".equals(last.state()))
                 .map(last -> MigrationClient.progress(
@@ -109,10 +121,29 @@ public record HostDrains(Supplier<Member> node) {
                                         && progress.known()
                                         && !progress.detail().isEmpty()
                                 ? "its last migration failed: " + progress.detail()
-                                : step.why().isEmpty() ? "its last migration failed" : step.why()))
-                .orElse(CompletableFuture.completedStage(step.why()))
-                .thenApply(why -> new Leaving(
-                        step.vm(), step.fate().name().toLowerCase(Locale.ROOT), picture.hostName(step.to()), why))
-                .toCompletableFuture();
+                                : step.why().isEmpty() ? "its last migration failed" : step.why())
+                        .thenApply(why -> leaving(picture, step, why, null)))
+                .orElseGet(() -> withPercent(picture, host, step, step.vm()));
+    }
+
+    /** The reservation of a live migration expires after a minute, and its record remains. */
+    private CompletionStage<Leaving> withPercent(
+            Picture picture, String host, DrainPlan.Step step, String reservation) {
+        return picture.find(Kind.BOOKINGS, reservation)
+                .or(() -> picture.find(Kind.MIGRATIONS, reservation))
+                .filter(move ->
+                        step.fate() == DrainPlan.Fate.MOVING && picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
+                .map(move -> MigrationClient.progress(
+                                node.get(), host, move.attempt(), "reading the progress of a move")
+                        .handle((progress, failure) -> failure != null || progress.going() == null
+                                ? null
+                                : (Integer) progress.going().percent()))
+                .orElse(CompletableFuture.completedStage(null))
+                .thenApply(percent -> leaving(picture, step, step.why(), percent));
+    }
+
+    private static Leaving leaving(Picture picture, DrainPlan.Step step, String why, Integer percent) {
+        return new Leaving(
+                step.vm(), step.fate().name().toLowerCase(Locale.ROOT), picture.hostName(step.to()), why, percent);
     }
 }

@@ -279,12 +279,7 @@ public record Departures(Member member) {
                                     + ". Start that host's node, or run 'stardust node rm " + picture.hostName(host)
                                     + "' first");
                 });
-        Held.on(picture, self)
-                .requireNone(
-                        name,
-                        "run 'stardust drain " + name
-                                + "' to move the running VMs. Clone the remaining VMs and volumes to another host, then"
-                                + " remove the originals");
+        Held.on(picture, self).requireNone(name, "run 'stardust drain " + name + " --watch' to move them");
         if (picture.vms().keySet().stream()
                 .anyMatch(vm -> picture.goingTo(vm).filter(self::equals).isPresent())) {
             throw new ClusterException(

@@ -4,9 +4,11 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -34,23 +36,28 @@ final class InventoryReader {
 
     /** Retries until it succeeds. A node is useless without its VMs, and no VM may be stopped without a quorum. */
     static CompletionStage<List<Inventory.Step>> read(
-            String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
-        return once(hostId, catalog, host, workers).exceptionallyCompose(failure -> {
+            String hostId, Catalog catalog, LocalVmHost host, Workers workers, MovedData moved) {
+        return once(hostId, catalog, host, workers, moved).exceptionallyCompose(failure -> {
             LOG.warn("cannot reconcile this host's VMs with the cluster state yet, retrying: {}", failure.getMessage());
-            return Hosts.later(AFTER_FAILURE.delay(), () -> read(hostId, catalog, host, workers));
+            return Hosts.later(AFTER_FAILURE.delay(), () -> read(hostId, catalog, host, workers, moved));
         });
     }
 
     private static CompletionStage<List<Inventory.Step>> once(
-            String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
-        CompletionStage<Picture> known = catalog.current()
+            String hostId, Catalog catalog, LocalVmHost host, Workers workers, MovedData moved) {
+        CompletionStage<Picture> known = catalog.change(
+                        "cancelling interrupted moves", now -> OfflineMove.cancelAllOf(now, hostId))
+                .thenCompose(cancelled -> catalog.current())
                 .thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
                         ? CompletableFuture.completedStage(picture)
                         : host.records()
-                                .thenCompose(records -> catalog.change(
-                                        "reclaiming VMs", now -> Inventory.reclaim(hostId, records, now)))
+                                .thenCompose(records -> moved.volumeIds()
+                                        .thenCompose(volumes -> catalog.change(
+                                                "reclaiming VMs",
+                                                now -> Inventory.reclaim(hostId, records, volumes, now))))
                                 .thenCompose(done -> catalog.current()));
         return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
+                        .thenCompose(done -> moved.removeLeftovers(picture, hostId))
                         .thenCompose(done -> host.records())
                         .thenApply(records -> new Read(picture, records)))
                 .thenCompose(read -> machines(workers).thenApply(machines -> {

@@ -3,6 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.ring.ChunkShards;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
@@ -53,6 +54,7 @@ final class NodeGuardian {
             context.spawn(member.chunks().behavior(), ChunkShards.NAME);
             ActorRef<HostActor.Command> host = context.spawn(vms.hostBehavior(), HostActor.NAME);
             ActorRef<Migrations.Command> migrations = context.spawn(vms.migrationsBehavior(host), Migrations.NAME);
+            context.spawn(vms.offlineMovesBehavior(host), OfflineMoves.NAME);
             LargerDisks disks = new LargerDisks(() -> member);
             context.spawn(
                     Scheduler.create(

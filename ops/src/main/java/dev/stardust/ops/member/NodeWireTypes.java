@@ -6,8 +6,10 @@ import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.PeerWire;
+import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Move;
+import dev.stardust.scheduler.actor.MoveOffline;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.scheduler.actor.Scheduler;
@@ -99,6 +101,12 @@ final class NodeWireTypes {
                 .register("migration.progress", 1, MigrationProgress.class)
                 .register("migration.get-index", 1, Migrations.GetIndex.class)
                 .register("migration.index-piece", 1, Migrations.IndexPiece.class)
+                .register("scheduler.move-offline", 1, MoveOffline.class)
+                .register("offline-move.begin", 1, OfflineMoves.Begin.class)
+                .register("offline-move.receive", 1, OfflineMoves.Receive.class)
+                .register("offline-move.accepted", 1, OfflineMoves.Accepted.class)
+                .register("offline-move.measure", 1, OfflineMoves.Measure.class)
+                .register("offline-move.sizes", 1, OfflineMoves.Sizes.class)
                 .register("migration.peer", 1, PeerWire.class);
     }
 }

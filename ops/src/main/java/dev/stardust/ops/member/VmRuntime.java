@@ -3,11 +3,13 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.migration.actor.HostDriver;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.PageOffers;
 import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.vm.actor.ChunkBaseSaver;
@@ -21,6 +23,7 @@ import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LeftMemories;
 import dev.stardust.vm.actor.LocalDisks;
 import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.actor.SavedBoots;
@@ -245,6 +248,7 @@ final class VmRuntime {
                 .sealing(member.tlsStage().dialsTls())
                 .takingOver(() -> member.catalog().now().hosts().values().stream()
                         .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
+                .keepingSuspended(() -> member.catalog().now().allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
                 .announcing(storage.aeron()::expectStream)
                 .sparing(new PageOffers(leftMemories, storage.chunks()::tier, member.blocking()))
                 .taking(new MovingVolumes(hostId, member.catalog(), vmHost));
@@ -257,8 +261,25 @@ final class VmRuntime {
                 MigrationLimits.defaults().withDowntimeLimit(settings.downtimeLimitMs()));
     }
 
+    Behavior<Migrations.Command> offlineMovesBehavior(ActorRef<HostActor.Command> host) {
+        return OfflineMoves.create(new OfflineMoves.Host(
+                hostId,
+                member.catalog(),
+                member.hosts(),
+                member.keepers().events(),
+                vmHost,
+                host,
+                movedData(),
+                () -> StreamTransport.connectBriefly(storage.aeron().folder(), member.streamEndpoint())
+                        .sealing(member.tlsStage().dialsTls())));
+    }
+
+    private MovedData movedData() {
+        return new MovedData(vmHost, storage.chunks().tier());
+    }
+
     /** Returns the steps that reconcile this host's VMs with the cluster state. */
     CompletionStage<List<Inventory.Step>> inventory() {
-        return InventoryReader.read(hostId, member.catalog(), vmHost, workers);
+        return InventoryReader.read(hostId, member.catalog(), vmHost, workers, movedData());
     }
 }

@@ -41,7 +41,7 @@ public final class Nodes {
             "/nodes/{host}/drain",
             Deadline.class,
             Drain.class,
-            "Drain a host: place no new VMs on it, and move its running VMs to other hosts.");
+            "Drain a host: place no new VMs on it, and move its VMs and volumes to other hosts.");
     public static final Operation<Void, Drain> DRAINING = Operation.get(
                     "/nodes/{host}/drain",
                     Drain.class,
@@ -71,26 +71,53 @@ public final class Nodes {
     /**
      * The deadline of a drain: the seconds after which VMs that are still on the host are shut down. Missing means
      * never.
+     *
+     * @param allowRestart true to restart the VMs that cannot migrate live on another host
      */
-    public record Deadline(Integer seconds) {}
+    public record Deadline(Integer seconds, Boolean allowRestart) {
+        /** Creates a request that restarts only containers. */
+        public Deadline(Integer seconds) {
+            this(seconds, null);
+        }
+    }
 
     /**
      * The progress of draining a host.
      *
      * @param deadline in ISO 8601 format; missing if there is none
+     * @param volumes the volumes that no VM uses; missing from an older node
      */
-    public record Drain(String host, String deadline, List<Leaving> vms) {}
+    public record Drain(String host, String deadline, List<Leaving> vms, List<Leaving> volumes) {
+        public Drain {
+            volumes = volumes == null ? List.of() : volumes;
+        }
+
+        /** Creates the progress of a host without unused volumes. */
+        public Drain(String host, String deadline, List<Leaving> vms) {
+            this(host, deadline, vms, null);
+        }
+    }
 
     /**
-     * A VM that is still on a host that is being drained.
+     * A VM or volume that is still on a host that is being drained.
      *
      * @param state {@code moving}, {@code queued}, {@code stops}, {@code busy}, {@code stays}, {@code rests} or
      *     {@code stuck}
      * @param to the target host, or empty
      * @param reason why the VM has not moved, or empty
+     * @param percent the progress of the current copy round; missing if it is unknown
      */
     public record Leaving(
-            String name, @OneOf(constants = DrainPlan.Fate.class) String state, String to, String reason) {}
+            String name,
+            @OneOf(constants = DrainPlan.Fate.class) String state,
+            String to,
+            String reason,
+            Integer percent) {
+        /** Creates a status without progress. */
+        public Leaving(String name, String state, String to, String reason) {
+            this(name, state, to, reason, null);
+        }
+    }
 
     /** A host that was removed, with the VMs and volumes that were lost with it. */
     public record Removed(String name, List<String> vms, List<String> volumes) {}

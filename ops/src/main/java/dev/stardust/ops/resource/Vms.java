@@ -56,7 +56,10 @@ public final class Vms {
                             + " to the host.")
             .withoutQuorum();
     public static final Operation<Migrate, Migration> MIGRATE = Operation.post(
-                    "/vms/{vm}/migrate", Migrate.class, Migration.class, "Live-migrate a VM to another host.")
+                    "/vms/{vm}/migrate",
+                    Migrate.class,
+                    Migration.class,
+                    "Move a VM to another host, live if it is running.")
             .asJob()
             .withoutGcHold();
 
@@ -462,14 +465,20 @@ public final class Vms {
     public record Ballooned(String name, long targetMib) {}
 
     /**
-     * A request to live-migrate a VM.
+     * A request to move a VM.
      *
-     * @param to the name or id of the target host
+     * @param to the name or id of the target host; missing to let the scheduler choose
      * @param maxDowntimeMs how long the guest may be paused; missing for the source host's limit
-     * @param timeoutS missing for ten minutes
+     * @param timeoutS missing for no limit
      * @param mibPerSecond missing for no limit
+     * @param restart true to shut the VM down and start it on the target, with the VMs that share its volumes
      */
-    public record Migrate(@Needed String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
+    public record Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond, Boolean restart) {
+        /** Creates a request that restarts no VM. */
+        public Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
+            this(to, maxDowntimeMs, timeoutS, mibPerSecond, null);
+        }
+
         /** Creates a request with the default limits. */
         public Migrate(String to) {
             this(to, null, null, null);
@@ -492,6 +501,7 @@ public final class Vms {
      * @param estimateMs the estimated downtime for sending the data that the last round left
      * @param slowedPercent how much the guest is throttled because it writes faster than its data is sent
      * @param going the current round, if it is a long one
+     * @param outcome missing until a VM has moved, and from an older node
      */
     public record Migration(
             String vm,
@@ -503,7 +513,23 @@ public final class Vms {
             long bytes,
             long estimateMs,
             int slowedPercent,
-            Going going) {
+            Going going,
+            Moves.Outcome outcome) {
+        /** Creates a progress without an outcome. */
+        public Migration(
+                String vm,
+                String to,
+                String phase,
+                long totalMs,
+                long pausedUs,
+                List<Round> rounds,
+                long bytes,
+                long estimateMs,
+                int slowedPercent,
+                Going going) {
+            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, slowedPercent, going, null);
+        }
+
         /** Creates the progress between two rounds. */
         public Migration(
                 String vm,

@@ -13,6 +13,7 @@ import dev.stardust.ops.bundle.BundleRunner;
 import dev.stardust.ops.cluster.Admission;
 import dev.stardust.ops.cluster.ClusterSettings;
 import dev.stardust.ops.cluster.ClusterStatus;
+import dev.stardust.ops.cluster.DrainEstimates;
 import dev.stardust.ops.cluster.HostDrains;
 import dev.stardust.ops.cluster.HostList;
 import dev.stardust.ops.cluster.HostRemoval;
@@ -149,7 +150,8 @@ public final class MemberRoutes {
                         clusterSettings,
                         new MemoryUsage(node))
                 .addTo(routes);
-        new HostRoutes(new HostDrains(node), new HostRemoval(settings, node, jobs)).addTo(routes);
+        new HostRoutes(new HostDrains(node), new DrainEstimates(node), new HostRemoval(settings, node, jobs))
+                .addTo(routes);
         new UpkeepRoutes(new Rebalancer(node, vms, migrations), new StorageService(node, jobs), clusterSettings)
                 .addTo(routes);
         new TierRoutes(new TierService(node)).addTo(routes);

@@ -4,11 +4,12 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.MigrationService;
 import java.util.Objects;
 
-/** Handles the API requests that start and cancel live migrations. */
+/** Handles the API requests that move VMs and volumes. */
 record MigrationRoutes(MigrationService migrations) {
     private static final int MAX_DOWNTIME_MS = 10_000;
     private static final int MAX_MIBS = 99_999;
@@ -16,7 +17,19 @@ record MigrationRoutes(MigrationService migrations) {
     void addTo(Routes routes) {
         routes.on(
                 Vms.MIGRATE,
-                call -> migrations.migrate(call.word("vm"), call.body().to(), null, options(call.body()), call.job()));
+                call -> migrations.migrate(
+                        call.word("vm"),
+                        call.body().to(),
+                        Boolean.TRUE.equals(call.body().restart()),
+                        options(call.body()),
+                        call.job()));
+        routes.on(
+                Moves.VOLUME,
+                call -> migrations.moveVolume(
+                        call.word("volume"),
+                        call.body().to(),
+                        options(new Vms.Migrate(null, null, null, call.body().mibPerSecond())),
+                        call.job()));
         routes.on(Vms.CANCEL_MIGRATION, call -> migrations.cancel(call.word("vm")));
     }
 

@@ -51,7 +51,8 @@ final class MigrationCanceller {
                 view.filter(seen -> seen.in(VmState.OUTGOING, VmState.INCOMING)).isPresent();
         // The host learns of a migration after the cluster state does, and drops the VM before this node hears why.
         boolean scheduled = picture.goingTo(vm).isPresent()
-                && view.filter(seen -> !seen.in(VmState.RUNNING, VmState.GONE)).isEmpty();
+                && view.filter(seen -> !seen.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING, VmState.GONE))
+                        .isEmpty();
         if (inTransit && late) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,

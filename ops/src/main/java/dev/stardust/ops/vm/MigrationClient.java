@@ -2,7 +2,9 @@ package dev.stardust.ops.vm;
 
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.MoveEntry;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
@@ -16,7 +18,11 @@ public final class MigrationClient {
     public static CompletionStage<MigrationProgress> progress(Member member, String host, String attempt, String what) {
         return member.hosts()
                 .<Migrations.Command, MigrationProgress>ask(
-                        host, Migrations.NAME, TIMEOUT, what, replyTo -> new Migrations.GetProgress(attempt, replyTo));
+                        host,
+                        attempt.startsWith(MoveEntry.RELOCATION) ? OfflineMoves.NAME : Migrations.NAME,
+                        TIMEOUT,
+                        what,
+                        replyTo -> new Migrations.GetProgress(attempt, replyTo));
     }
 
     static CompletionStage<Migrations.Answer> requestCancel(Member member, String host, String vm) {

@@ -10,20 +10,52 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
-/** Polls the progress of one migration until it finishes. */
-record MigrationPoller(Member member, Attempt attempt, String fromName, String toName, Job job) {
+/** Polls the progress of one migration or offline move until it finishes. */
+record MigrationPoller(Member member, Subject attempt, String fromName, String toName, Job job) {
+    /**
+     * The move to follow.
+     *
+     * @param type "VM" or "volume"
+     * @param hasArrived whether a cluster state shows the move as complete
+     */
+    record Subject(String id, String type, String name, String source, String target, Predicate<Picture> hasArrived) {
+        static Subject of(Attempt live) {
+            return new Subject(
+                    live.id(),
+                    "VM",
+                    live.vm(),
+                    live.source(),
+                    live.target(),
+                    picture -> picture.isAt(live.vm(), live.target(), live.epoch() + 1));
+        }
+
+        static Subject of(OfflineMove move, String name) {
+            return new Subject(
+                    move.id(),
+                    move.vms().isEmpty() ? "volume" : "VM",
+                    name,
+                    move.source(),
+                    move.target(),
+                    move::hasArrived);
+        }
+    }
+
     /** For a source host that does not respond or has not yet acted: about 30 s. */
     static final RetryPolicy PATIENCE = RetryPolicy.POLL.attempts(300);
     /** The poll interval from the final round on, so that the client learns of the result at once. */
@@ -49,9 +81,9 @@ record MigrationPoller(Member member, Attempt attempt, String fromName, String t
         return unanswered.later(() -> poll(unanswered), () -> {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
-                    "the migration's source host " + fromName
-                            + " does not respond: when it is back, run 'stardust inspect " + attempt.vm()
-                            + "' to see where the VM is");
+                    "the migration's source host " + fromName + " does not respond: when it is back, run 'stardust "
+                            + (attempt.type().equals("VM") ? "" : "volume ") + "inspect " + attempt.name()
+                            + "' to see where the " + attempt.type() + " is");
         });
     }
 
@@ -64,10 +96,12 @@ record MigrationPoller(Member member, Attempt attempt, String fromName, String t
         }
         if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
             // The migration protocol knows hosts only by their ids.
-            String cause = progress.detail().replace(attempt.source(), fromName).replace(attempt.target(), toName);
+            String cause = progress.detail().isEmpty() && attempt.id().startsWith(MoveEntry.RELOCATION)
+                    ? OfflineMoves.CANCELLED
+                    : progress.detail().replace(attempt.source(), fromName).replace(attempt.target(), toName);
             throw new ClusterException(
                     progress.outcome().equals(Effect.Outcome.LOST.name()) ? ErrorCode.INTERNAL : ErrorCode.REFUSED,
-                    "VM " + attempt.vm() + " was not moved (" + progress.outcome() + "): " + cause);
+                    attempt.type() + " " + attempt.name() + " was not moved (" + progress.outcome() + "): " + cause);
         }
         return CompletableFuture.completedFuture(soFar);
     }
@@ -75,15 +109,14 @@ record MigrationPoller(Member member, Attempt attempt, String fromName, String t
     /** Reads the outcome from the cluster state, because the source node restarted and lost its progress. */
     private CompletionStage<Migration> outcomeFromRegistry(Retry unanswered) {
         return member.catalog().current().thenCompose(picture -> {
-            if (new Placement(attempt.target(), attempt.epoch() + 1)
-                    .equals(picture.placements().get(attempt.vm()))) {
+            if (attempt.hasArrived().test(picture)) {
                 return CompletableFuture.completedFuture(
                         describe(new MigrationProgress(true, "DONE", "", "MOVED", List.of(), false, 0, 0)));
             }
             if (unanswered.failures() > UNKNOWN_LIMIT) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "VM " + attempt.vm()
+                        attempt.type() + " " + attempt.name()
                                 + " was not moved: the node on its host was restarted during the migration");
             }
             return pollAgain(unanswered);
@@ -107,7 +140,7 @@ record MigrationPoller(Member member, Attempt attempt, String fromName, String t
                     r.micros() / 1000));
         }
         return new Migration(
-                attempt.vm(),
+                attempt.name(),
                 toName,
                 progress.phase(),
                 progress.totalMs(),

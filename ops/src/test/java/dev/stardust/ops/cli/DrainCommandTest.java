@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -33,5 +35,29 @@ class DrainCommandTest {
                 List.of(new Leaving("told", "moving", "b", ""), new Leaving("quick", "queued", "b", ""), waiting));
 
         assertEquals(List.of("quick"), DrainCommand.movedBetweenPolls(before, new Drain("a", null, List.of(waiting))));
+    }
+
+    @Test
+    void aStuckVolumeEndsTheWatch() {
+        Drain left = new Drain("a", null, List.of(), List.of(new Leaving("data", "stuck", "b", "disk full")));
+        String message = assertThrows(CliException.class, () -> DrainCommand.requireProgress(left))
+                .getMessage();
+        assertTrue(message.startsWith("could not move volume data off a"), message);
+    }
+
+    @Test
+    void eachMoveHasABarThatIsRedrawnInPlace() {
+        List<Leaving> vms = List.of(new Leaving("web", "moving", "b", "", 50), new Leaving("db", "queued", "b", ""));
+        Drain drain = new Drain("a", null, vms, List.of(new Leaving("data", "moving", "c", "")));
+        StringWriter terminal = new StringWriter();
+        try (MoveBars bars = new MoveBars(new PrintWriter(terminal))) {
+            bars.show(DrainCommand.barsOf(drain));
+            bars.show(DrainCommand.barsOf(drain));
+        }
+        assertEquals(
+                "web         [============            ]  50% to b\n"
+                        + "volume data [                        ]   0% to c\n"
+                        + "\u001b[1A\u001b[2K".repeat(2),
+                terminal.toString());
     }
 }

@@ -14,6 +14,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.migration.core.Attempt;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.demo.LocalCluster;
@@ -25,6 +26,7 @@ import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
+import dev.stardust.scheduler.actor.Move;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Kind;
@@ -333,7 +335,13 @@ class EmbeddedNodeTest {
     void aRefusedMigrationKeepsTheNoteOfHowTheVmArrived() throws Exception {
         await(one.ask(Vms.STOP, null, "vm", "busy"));
         String before = await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where();
-        String why = refusal(one.ask(Vms.MIGRATE, new Vms.Migrate("one"), "vm", "busy"));
+        Attempt live = new Attempt(
+                "refused",
+                "busy",
+                idOf(two),
+                idOf(one),
+                one.catalog().now().placed("busy").epoch());
+        String why = refusal(one.service().member().leader().decide("migrating", replyTo -> new Move(live, replyTo)));
         assertTrue(why.contains("only a running VM"), why);
         assertEquals(before, await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where());
     }

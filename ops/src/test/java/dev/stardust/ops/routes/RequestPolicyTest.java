@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
@@ -66,6 +67,7 @@ class RequestPolicyTest {
                 Upkeep.class,
                 Uploads.class,
                 Vms.class,
+                Moves.class,
                 Volumes.class)) {
             for (Field field : resource.getFields()) {
                 if (field.get(null) instanceof Operation<?, ?> operation) {

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -15,8 +16,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class MigrationServiceTest {
-    private static Picture booked(String attempt) {
+    private static Picture booked(String attempt, String drained) {
         List<Op> ops = List.of(
+                Kind.DRAINS.put(drained, new DrainEntry(null)),
                 Kind.PLACEMENTS.put("web", new Placement("source", 1)),
                 Kind.BOOKINGS.put("web", new MoveEntry(attempt, "target", null)));
         return Picture.of(
@@ -24,13 +26,15 @@ class MigrationServiceTest {
     }
 
     @Test
-    void cancellingTheMoveOfAStoppedVmIsRefusedWithTheCommandThatCancelsIt() {
-        MigrationService.refuseRelocation(booked("a"), "web");
+    void cancellingTheOfflineMoveOfADrainIsRefusedWithTheCommandThatEndsTheDrain() {
+        MigrationService.refuseRelocation(booked("a", "source"), "web");
+        MigrationService.refuseRelocation(booked(MoveEntry.RELOCATION + "a", "other"), "web");
 
-        Picture relocating = booked(MoveEntry.RELOCATION + "a");
+        Picture relocating = booked(MoveEntry.RELOCATION + "a", "source");
         String message = assertThrows(
                         ClusterException.class, () -> MigrationService.refuseRelocation(relocating, "web"))
                 .getMessage();
-        assertTrue(message.contains("drain of host source") && message.endsWith("'stardust stop web'"), message);
+        assertTrue(
+                message.contains("drain of host source") && message.contains("'stardust node ready source'"), message);
     }
 }

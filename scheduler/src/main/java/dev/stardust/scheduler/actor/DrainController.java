@@ -6,31 +6,40 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
 import dev.stardust.scheduler.placement.DrainPlan.Step;
+import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
-/** Moves VMs off drained hosts, a few at a time, as each host's {@link DrainPlan} specifies. Runs on the leader. */
+/** Moves VMs and volumes off drained hosts, a few at a time, as each host's {@link DrainPlan} specifies. Runs on the leader. */
 final class DrainController {
     private static final int MAX_CONCURRENT_MOVES = 2;
     private static final RetryPolicy MOVES = RetryPolicy.everyMs(30_000);
+
+    /** Each attempt interrupts the workload, so a VM whose move by a restart is stuck waits longer. */
+    private static final RetryPolicy RESTARTS = RetryPolicy.everyMs(600_000);
 
     /** After this many failed migrations, the VM is reported as stuck. */
     private static final int MAX_FAILURES = 2;
@@ -40,27 +49,43 @@ final class DrainController {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final BiFunction<Attempt, String, CompletionStage<Scheduler.Decided>> move;
+    private final BiFunction<OfflineMove, Set<String>, CompletionStage<Scheduler.Decided>> moveOffline;
     private final Consumer<Attempt> relocate;
 
-    /**
-     * The time of the last attempt to move each VM from its placement. A VM whose move failed waits behind the others.
-     */
-    private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
+    /** The time of the last attempt to move each VM or volume. One whose move failed waits behind the others. */
+    private final Map<Item, Long> triedMs = new HashMap<>();
 
-    /** The migrations of each VM from its placement during the current drain. */
-    private final Map<Map.Entry<String, Placement>, Tries> migrations = new ConcurrentHashMap<>();
+    /** The attempts to move each VM or volume during the current drain. */
+    private final Map<Item, Tries> migrations = new ConcurrentHashMap<>();
+
+    /** A VM at one placement, or a volume on one host. */
+    private record Item(String name, boolean isVolume, Placement place) {
+        static Item vm(Picture picture, String vm) {
+            return new Item(vm, false, picture.placed(vm));
+        }
+
+        boolean isThere(Picture picture) {
+            return isVolume
+                    ? OfflineMove.isOn(picture, name, place.host())
+                    : picture.isAt(name, place.host(), place.epoch());
+        }
+    }
 
     /** @param refusal why the last migration could not start; empty if it started */
-    private record Tries(int count, String refusal) {}
+    private record Tries(int count, String refusal) {
+        static final Tries NONE = new Tries(0, "");
+    }
 
     DrainController(
             Catalog catalog,
             HostDesk hosts,
             BiFunction<Attempt, String, CompletionStage<Scheduler.Decided>> move,
+            BiFunction<OfflineMove, Set<String>, CompletionStage<Scheduler.Decided>> moveOffline,
             Consumer<Attempt> relocate) {
         this.catalog = catalog;
         this.hosts = hosts;
         this.move = move;
+        this.moveOffline = moveOffline;
         this.relocate = relocate;
     }
 
@@ -69,9 +94,8 @@ final class DrainController {
         Picture picture = catalog.now();
         migrations
                 .keySet()
-                .removeIf(placed -> !placed.getValue()
-                                .equals(picture.placements().get(placed.getKey()))
-                        || picture.find(Kind.DRAINS, placed.getValue().host()).isEmpty());
+                .removeIf(item -> !item.isThere(picture)
+                        || picture.find(Kind.DRAINS, item.place().host()).isEmpty());
         for (String host : picture.all(Kind.DRAINS).keySet()) {
             if (picture.living().contains(host)) {
                 hosts.look(host).thenCompose(views -> catalog.current()
@@ -81,71 +105,136 @@ final class DrainController {
     }
 
     private synchronized void act(Picture picture, String host, Map<String, VmView> views, long nowMs) {
-        if (picture.find(Kind.DRAINS, host).isEmpty()) {
+        DrainEntry drain = picture.find(Kind.DRAINS, host).orElse(null);
+        if (drain == null) {
             return;
         }
-        triedMs.keySet().retainAll(picture.placements().entrySet());
-        List<Step> steps = DrainPlan.of(picture, host, views, nowMs);
+        triedMs.keySet().removeIf(item -> !item.isThere(picture));
+        DrainPlan plan = new DrainPlan(picture, host, drain, views, nowMs);
         StopCause cause = StopCause.drainOf(picture.hostName(host));
-        steps.stream().filter(step -> step.fate() == Fate.STOPS).forEach(step -> stop(host, step.vm(), cause));
-        Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
-        List<Step> next = steps.stream()
-                .filter(step -> step.fate() == Fate.QUEUED || step.fate() == Fate.STUCK)
-                .filter(step -> Math.abs(nowMs - tried.apply(step)) >= MOVES.delayMs())
-                .sorted(Comparator.comparing(tried).thenComparing(step -> mustStopFirst(picture, views.get(step.vm()))))
-                .limit(Math.max(
-                        0,
-                        MAX_CONCURRENT_MOVES
-                                - steps.stream()
-                                        .filter(step -> step.fate() == Fate.MOVING
-                                                || isStoppingToMove(picture, views.get(step.vm())))
-                                        .count()))
+        plan.vms().stream().filter(step -> step.fate() == Fate.STOPS).forEach(step -> stop(host, step.vm(), cause));
+        Map<Item, Step> steps = new LinkedHashMap<>();
+        plan.vms().forEach(step -> steps.put(Item.vm(picture, step.vm()), step));
+        plan.volumes().forEach(step -> steps.put(new Item(step.vm(), true, new Placement(host, 1)), step));
+        long free = MAX_CONCURRENT_MOVES
+                - steps.values().stream()
+                        .filter(step -> step.fate() == Fate.MOVING)
+                        .count()
+                - views.values().stream()
+                        .filter(view -> isStoppingToMove(picture, view))
+                        .count();
+        Predicate<Item> restarts = item -> !item.isVolume()
+                && !plan.moveOf(item.name()).orElseThrow().restarts().isEmpty();
+        List<Item> waiting = steps.keySet().stream()
+                .filter(item ->
+                        steps.get(item).fate() == Fate.QUEUED || steps.get(item).fate() == Fate.STUCK)
+                .sorted(Comparator.<Item, Long>comparing(item -> triedMs.getOrDefault(item, 0L))
+                        .thenComparing(restarts::test))
                 .toList();
-        for (Step step : next) {
-            if (mustStopFirst(picture, views.get(step.vm()))) {
-                stop(host, step.vm(), StopCause.leaving(picture.hostName(host)));
-                continue;
-            }
-            Placement from = picture.placed(step.vm());
-            triedMs.put(Map.entry(step.vm(), from), nowMs);
-            Attempt attempt = new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch());
-            if (DrainPlan.isRelocatable(picture, views.get(step.vm()))) {
-                relocate.accept(attempt);
-            } else {
-                migrate(picture, attempt, Map.entry(step.vm(), from));
+        for (Item item : waiting) {
+            RetryPolicy retry = steps.get(item).fate() == Fate.STUCK && restarts.test(item) ? RESTARTS : MOVES;
+            if (free > 0 && Math.abs(nowMs - triedMs.getOrDefault(item, 0L)) >= retry.delayMs()) {
+                free--;
+                begin(picture, plan, item, steps.get(item).to(), nowMs);
             }
         }
     }
 
-    /** The VM is still at its placement, so all earlier attempts have failed. */
-    private void migrate(Picture picture, Attempt attempt, Map.Entry<String, Placement> placed) {
-        Tries earlier = migrations.getOrDefault(placed, new Tries(0, ""));
-        if (earlier.count() >= MAX_FAILURES) {
-            catalog.change(
-                    "recording the failed migration of VM " + attempt.vm(),
-                    now -> failure(now, attempt, earlier.refusal()));
+    private void begin(Picture picture, DrainPlan drain, Item item, String target, long nowMs) {
+        String host = item.place().host();
+        String why = "because " + picture.hostName(host) + " is drained";
+        if (item.isVolume()) {
+            triedMs.put(item, nowMs);
+            moveOffline(picture, item, OfflineMove.of(picture, List.of(), List.of(item.name()), target, why), Set.of());
+            return;
         }
-        migrations.put(placed, new Tries(earlier.count() + 1, ""));
-        move.apply(attempt, "because " + picture.hostName(attempt.source()) + " is drained")
+        MovePlan plan = drain.moveOf(item.name()).orElseThrow();
+        if (plan.method() == MovePlan.Method.SNAPSHOT && !plan.restarts().isEmpty()) {
+            stop(host, item.name(), StopCause.leaving(picture.hostName(host)));
+            return;
+        }
+        if (plan.method() == MovePlan.Method.LIVE && keepsFailing(item) && drain.mayRestart(item.name())) {
+            giveUpLiveMigration(item); // Only an attempt shows that the target's CPU cannot run the guest.
+            return;
+        }
+        plan.vms().forEach(vm -> triedMs.put(Item.vm(picture, vm), nowMs));
+        Attempt attempt = new Attempt(
+                UUID.randomUUID().toString(),
+                item.name(),
+                host,
+                target,
+                item.place().epoch());
+        switch (plan.method()) {
+            case LIVE -> attempt(item, List.of(item.name()), true, () -> move.apply(attempt, why));
+            case OFFLINE ->
+                moveOffline(
+                        picture,
+                        item,
+                        OfflineMove.of(picture, plan.vms(), plan.volumes(), target, why),
+                        plan.restarts());
+            case SNAPSHOT -> relocate.accept(attempt);
+        }
+    }
+
+    /** The VM or volume is still on its host, so all earlier attempts have failed. */
+    private boolean keepsFailing(Item item) {
+        return migrations.getOrDefault(item, Tries.NONE).count() >= MAX_FAILURES;
+    }
+
+    private void giveUpLiveMigration(Item vm) {
+        String host = vm.place().host();
+        catalog.change(
+                        "planning the restart of VM " + vm.name(),
+                        now -> new Change<>(
+                                List.of(now.unchanged(Kind.DRAINS, host)),
+                                now.find(Kind.DRAINS, host).stream()
+                                        .map(drain -> Kind.DRAINS.put(host, drain.restarting(vm.name())))
+                                        .toList(),
+                                null))
+                .thenRun(() -> migrations.remove(vm));
+    }
+
+    /** The two hosts record the cause of a failure themselves, unless it is a conflict with another request. */
+    private void moveOffline(Picture picture, Item item, OfflineMove offline, Set<String> restarts) {
+        boolean explained = picture.all(Kind.DRAINS)
+                .get(offline.source())
+                .failureOf(offline.names().get(0))
+                .isPresent();
+        attempt(item, offline.names(), !explained, () -> moveOffline.apply(offline, restarts));
+    }
+
+    /** @param reports whether to record repeated failures, for the reservations with these names */
+    private void attempt(
+            Item item, List<String> names, boolean reports, Supplier<CompletionStage<Scheduler.Decided>> request) {
+        Tries earlier = migrations.getOrDefault(item, Tries.NONE);
+        if (reports && keepsFailing(item)) {
+            String cause =
+                    earlier.refusal().isEmpty() ? "see 'stardust events " + item.name() + "'" : earlier.refusal();
+            recordFailure(item.place().host(), names, cause);
+        }
+        migrations.put(item, new Tries(earlier.count() + 1, ""));
+        request.get()
                 .thenAccept(decided -> migrations.computeIfPresent(
-                        placed,
+                        item,
                         (same, tries) -> new Tries(tries.count(), decided.code() == null ? "" : decided.message())));
     }
 
-    private static Change<Void> failure(Picture now, Attempt attempt, String refusal) {
-        String cause = refusal.isEmpty() ? "see 'stardust events " + attempt.vm() + "'" : refusal;
-        return new Change<>(
-                List.of(now.unchanged(Kind.DRAINS, attempt.source())),
-                DrainPlan.recordFailure(now, attempt.source(), attempt.vm(), cause),
-                null);
+    private void recordFailure(String host, List<String> names, String cause) {
+        catalog.change(
+                "recording the failed move of " + names.get(0),
+                now -> new Change<>(
+                        List.of(now.unchanged(Kind.DRAINS, host)),
+                        DrainEntry.recordFailure(now, host, names, cause),
+                        null));
     }
 
-    private static boolean mustStopFirst(Picture picture, VmView view) {
-        return DrainPlan.movesByRestart(picture.vms().get(view.name())) && !DrainPlan.isRelocatable(picture, view);
-    }
-
+    /** With older nodes, a container is stopped before its move has a reservation. */
     private static boolean isStoppingToMove(Picture picture, VmView view) {
-        return view != null && view.in(VmState.STOPPING) && mustStopFirst(picture, view);
+        return view.in(VmState.STOPPING)
+                && picture.goingTo(view.name()).isEmpty()
+                && picture.find(Kind.VMS, view.name())
+                        .filter(DrainPlan::movesByRestart)
+                        .isPresent();
     }
 
     private void stop(String host, String vm, StopCause cause) {

@@ -14,6 +14,7 @@ import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
@@ -44,13 +45,13 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo)
         implements SchedulerRequest, ClusterMessage {
-    /** The lifetime of a reservation. It expires if the migration is not recorded within this time. */
-    static final long RESERVATION_TTL_MS = 60_000;
-
     /** A garbage collection in the guest must leave time to start the migration before the reservation expires. */
     private static final int MAX_GC_S = 40;
 
-    private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration WAKE_TIMEOUT = Duration.ofSeconds(10);
+
+    /** The source may have to wake the VM first. */
+    private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(40);
 
     /** Creates a request with the default options. */
     public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) {
@@ -99,7 +100,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                     "host " + target.name() + " has " + target.freeMib() + " MiB of memory free, but VM " + name
                             + " needs " + needMib + " MiB: choose another target host");
         }
-        List<Op> book = new ArrayList<>(reserve(name, new MoveEntry(attempt.id(), attempt.target(), null)));
+        List<Op> book = new ArrayList<>(new MoveEntry(attempt.id(), attempt.target(), null).reserve(name));
         book.add(Kind.ARRIVALS.put(
                 name,
                 new ArrivalEntry(
@@ -110,17 +111,23 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
-                (catalog, hosts, progress) -> wake(hosts, picture)
-                        .thenCompose(awake -> GcRequest.before(GcPolicy.MIGRATION, hosts, picture, name, MAX_GC_S))
-                        .thenCompose(collected -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name))));
+                (catalog, hosts, progress) -> prepare(hosts, picture)
+                        .thenCompose(prepared -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name))));
     }
 
-    /** Returns the operations that reserve memory for a VM on another host for a limited time. */
-    static List<Op> reserve(String vm, MoveEntry booking) {
-        String lease = "moving-" + vm;
-        return List.of(
-                new Op.LeaseRenew(lease, RESERVATION_TTL_MS),
-                new Op.Put(Kind.BOOKINGS.key(vm), Kind.BOOKINGS.write(booking), lease));
+    /** The source itself wakes a sleeping VM, if it can put the VM back to sleep afterwards. */
+    private CompletionStage<?> prepare(HostDesk hosts, Picture picture) {
+        return hosts.look(attempt.source(), attempt.vm()).thenCompose(view -> {
+            boolean staysSuspended = picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
+                    && view.filter(vm -> vm.in(VmState.SLEEPING) || vm.pausedByUser())
+                            .isPresent();
+            return staysSuspended
+                    ? CompletableFuture.completedStage(null)
+                    : wake(hosts, picture)
+                            .thenCompose(awake ->
+                                    GcRequest.before(GcPolicy.MIGRATION, hosts, picture, attempt.vm(), MAX_GC_S))
+                            .thenAccept(collected -> {});
+        });
     }
 
     /** The reservation keeps the VM awake. If it does not wake, its host refuses the migration. */
@@ -129,7 +136,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 ? hosts.tell(
                         attempt.source(),
                         attempt.vm(),
-                        BEGIN_TIMEOUT,
+                        WAKE_TIMEOUT,
                         told -> new HostActor.Act(attempt.vm(), HostActor.Verb.WAKE, told))
                 : CompletableFuture.completedStage(null);
     }

@@ -17,6 +17,7 @@ import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -36,7 +37,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 /**
  * A scheduler request to move a stopped VM with its disks off a drained host, and to start it on the target. A
  * reservation holds memory on the target and keeps the source from starting the VM. It is renewed until the copy is
- * complete.
+ * complete. The disks pass through the chunk store, so {@link MoveOffline} replaces this once all nodes support it.
  *
  * @param resize returns an entry whose disks have the sizes of its revision
  */
@@ -77,7 +78,7 @@ record Relocate(
         return new WishPlan(
                 Set.of(vm),
                 List.of(),
-                new Change<>(when, Move.reserve(vm, reservation()), null),
+                new Change<>(when, reservation().reserve(vm), null),
                 (catalog, hosts, progress) -> {
                     CompletionStage<Void> moved = catalog.holding(() -> move(picture, catalog, hosts));
                     renewUntil(moved.toCompletableFuture(), catalog);
@@ -154,7 +155,7 @@ record Relocate(
     }
 
     private void renewUntil(CompletableFuture<?> moved, Catalog catalog) {
-        Background.shared().after("reservation", Move.RESERVATION_TTL_MS / 3, () -> {
+        Background.shared().after("reservation", MoveEntry.RESERVATION_TTL_MS / 3, () -> {
             if (!moved.isDone()) {
                 // A failed renewal is retried before the reservation expires.
                 catalog.change("renewing the reservation of VM " + attempt.vm(), this::renewal);
@@ -168,14 +169,14 @@ record Relocate(
      */
     Change<Void> renewal(Picture now) {
         boolean drained = now.find(Kind.DRAINS, attempt.source()).isPresent();
-        return whileReserved(now, drained ? Move.reserve(attempt.vm(), reservation()) : List.of());
+        return whileReserved(now, drained ? reservation().reserve(attempt.vm()) : List.of());
     }
 
     /** Releases the reservation, and records the cause for {@code drain} to report. */
     Change<Void> failure(Picture now, String cause) {
         List<Op> ops =
                 new ArrayList<>(DrainPlan.cancelRelocation(now, attempt.vm()).then());
-        ops.addAll(DrainPlan.recordFailure(now, attempt.source(), attempt.vm(), cause));
+        ops.addAll(DrainEntry.recordFailure(now, attempt.source(), List.of(attempt.vm()), cause));
         return whileReserved(now, ops);
     }
 

@@ -9,10 +9,12 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
@@ -192,7 +194,12 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 (attempt, why) -> AskPattern.ask(
                         self,
                         replyTo -> new Move(attempt, why, replyTo),
-                        Duration.ofMillis(Move.RESERVATION_TTL_MS),
+                        Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS),
+                        timers),
+                (offline, restarts) -> AskPattern.ask(
+                        self,
+                        replyTo -> new MoveOffline(offline, restarts, Terms.USUAL, replyTo),
+                        Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS),
                         timers),
                 attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
         rebalancer = new Rebalancer(catalog, this.hosts, move);

@@ -3,6 +3,7 @@ package dev.stardust.scheduler.actor;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.MountableVolumes;
+import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
@@ -72,6 +73,10 @@ final class VolumePlan {
                             "volume " + volume + " is being migrated with VM " + vm
                                     + ": wait for the migration to finish");
                 });
+        if (picture.goingTo(MoveEntry.nameOfVolume(volume)).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "volume " + volume + " is moving to another host: wait for the move to finish");
+        }
         if (there.containsKey(volume) && there.get(volume).unfilled() != null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,

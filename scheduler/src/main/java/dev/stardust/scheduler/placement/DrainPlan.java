@@ -1,16 +1,21 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.driver.Capability;
-import java.util.ArrayList;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,17 +23,23 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Decides what happens to each VM on a drained host: it moves, is shut down or stays. The plan keeps no state of its
+ * Decides what happens to each VM and unused volume on a drained host: it moves, is shut down or stays. The plan keeps no state of its
  * own, so a new leader continues an unfinished drain.
  */
 public final class DrainPlan {
-    private DrainPlan() {}
+    private final Picture picture;
+    private final String host;
+    private final DrainEntry drain;
+    private final Map<String, VmView> views;
+    private final List<HostView> hosts;
+    private final Map<String, Step> steps = new LinkedHashMap<>();
+    private final Map<String, MovePlan> moves = new HashMap<>();
 
     /** The status of a VM in a drain. */
     public enum Fate {
         /** The VM is moving. */
         MOVING,
-        /** The VM is waiting to move: by live migration if it is running, otherwise with a copy of its disks. */
+        /** The VM is waiting to move: {@link MovePlan} says how. */
         QUEUED,
         /** The VM is being shut down. */
         STOPS,
@@ -36,14 +47,14 @@ public final class DrainPlan {
         BUSY,
         /** The VM is running and cannot move. */
         STAYS,
-        /** The VM is not running, and its disks stay on the host. */
+        /** The VM is not running, and cannot move. Its disks stay on the host. */
         RESTS,
         /** The last move of a stopped VM failed, or the last migrations of a running VM did. The move is retried. */
         STUCK
     }
 
     /**
-     * The plan for one VM.
+     * The plan for one VM or volume.
      *
      * @param to the id of the target host, or empty
      * @param why the reason why the VM does not move, or empty
@@ -51,84 +62,191 @@ public final class DrainPlan {
     public record Step(String vm, Fate fate, String to, String why) {}
 
     /**
+     * Plans a drain, which need not have started. Internal: not part of the supported API.
+     *
+     * @param views the status of the VMs as the host reports it
+     */
+    public DrainPlan(Picture picture, String host, DrainEntry drain, Map<String, VmView> views, long nowMs) {
+        this.picture = picture;
+        this.host = host;
+        this.drain = drain;
+        this.views = views;
+        hosts = HostView.of(picture).stream()
+                .map(each -> each.id().equals(host) ? each.whenDrained() : each)
+                .toList();
+        boolean late = drain.stopAtMs() != null && nowMs >= drain.stopAtMs();
+        List<String> here = picture.vms().keySet().stream()
+                .filter(vm -> picture.find(Kind.PLACEMENTS, vm)
+                        .filter(place -> place.host().equals(host))
+                        .isPresent())
+                .toList();
+        here.forEach(vm -> settled(vm, views.get(vm), late).ifPresent(this::add));
+        Set<String> settled = Set.copyOf(steps.keySet());
+        for (String vm : here) {
+            if (!settled.contains(vm) && !moves.containsKey(vm)) {
+                planMove(vm, settled);
+            }
+        }
+        place(here.stream()
+                .filter(vm ->
+                        moves.containsKey(vm) && moves.get(vm).vms().get(0).equals(vm))
+                .map(vm -> moves.get(vm).demand())
+                .sorted(Demand.placementOrder(host))
+                .toList());
+    }
+
+    /**
      * Returns a step for each VM of the host.
      *
      * @param views the status of the VMs as the host reports it
      */
     public static List<Step> of(Picture picture, String host, Map<String, VmView> views, long nowMs) {
-        boolean late = picture.find(Kind.DRAINS, host)
-                .map(DrainEntry::stopAtMs)
-                .filter(at -> nowMs >= at)
-                .isPresent();
-        List<Step> steps = new ArrayList<>();
-        List<Demand> demands = new ArrayList<>();
-        picture.placements().forEach((vm, place) -> {
-            if (place.host().equals(host) && picture.vms().containsKey(vm)) {
-                settled(picture, vm, views.get(vm), late)
-                        .ifPresentOrElse(steps::add, () -> demands.add(demand(picture, views.get(vm))));
-            }
-        });
-        demands.sort(Demand.placementOrder(host));
-        for (Decision decision : Placer.place(HostView.of(picture), demands)) {
-            if (decision instanceof Decision.Placed placed) {
-                String vm = placed.demand().vm();
-                steps.add(picture.find(Kind.DRAINS, host)
-                        // A deadline ends the wait for a running VM.
-                        .filter(drain -> isStopped(views.get(vm))
-                                || (drain.stopAtMs() == null
-                                        && !movesByRestart(picture.vms().get(vm))))
-                        .map(DrainEntry::failedMoves)
-                        .map(failed -> failed.get(vm))
-                        .map(cause -> new Step(vm, Fate.STUCK, placed.hostId(), "its last move failed: " + cause))
-                        .orElse(new Step(vm, Fate.QUEUED, placed.hostId(), "")));
-            } else if (decision instanceof Decision.Refused refused) {
-                String vm = refused.demand().vm();
-                steps.add(new Step(vm, isStopped(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", refused.message()));
-            }
-        }
-        return steps;
+        DrainEntry drain = picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
+        return new DrainPlan(picture, host, drain, views, nowMs).vms();
     }
 
-    /** Returns the step of a VM that needs no placement; empty if the VM needs a target host. */
-    private static Optional<Step> settled(Picture picture, String vm, VmView view, boolean late) {
+    /** Returns a step for each VM of the host. */
+    public List<Step> vms() {
+        return List.copyOf(steps.values());
+    }
+
+    /** Returns how a VM moves, if it is queued or stuck. */
+    public Optional<MovePlan> moveOf(String vm) {
+        return Optional.ofNullable(moves.get(vm));
+    }
+
+    /** Returns a step for each volume of the host that no VM uses. */
+    public List<Step> volumes() {
+        Set<String> used = picture.vms().values().stream()
+                .flatMap(picture::reservedBy)
+                .flatMap(spec -> spec.extras().volumes().stream())
+                .map(VolumeMount::name)
+                .collect(Collectors.toSet());
+        return picture.volumes().keySet().stream()
+                .filter(volume -> OfflineMove.isOn(picture, volume, host) && !used.contains(volume))
+                .map(this::volumeStep)
+                .toList();
+    }
+
+    private Step volumeStep(String volume) {
+        String reservation = MoveEntry.nameOfVolume(volume);
+        if (picture.goingTo(reservation).isPresent()) {
+            return new Step(volume, Fate.MOVING, picture.goingTo(reservation).get(), "");
+        }
+        try {
+            MovePlan.requireMovableVolume(picture, volume);
+            return queued(volume, MovePlan.chooseTargetOfVolume(hosts, volume), drain.failureOf(reservation));
+        } catch (ClusterException e) {
+            return new Step(volume, Fate.RESTS, "", e.getMessage());
+        }
+    }
+
+    private static Step queued(String name, String target, Optional<String> failure) {
+        return failure.map(cause -> new Step(name, Fate.STUCK, target, "its last move failed: " + cause))
+                .orElse(new Step(name, Fate.QUEUED, target, ""));
+    }
+
+    private void add(Step step) {
+        steps.put(step.vm(), step);
+    }
+
+    private void stay(String vm, String why) {
+        moves.remove(vm);
+        add(new Step(vm, MovePlan.isStopped(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", why));
+    }
+
+    /** Returns the step of a VM that needs no move now. */
+    private Optional<Step> settled(String vm, VmView view, boolean late) {
         if (picture.goingTo(vm).isPresent()) {
             return picture.goingTo(vm).map(to -> new Step(vm, Fate.MOVING, to, ""));
         }
-        if (view != null && isStopped(view)) {
-            return isRelocatable(picture, view)
-                    ? Optional.empty()
-                    : Optional.of(new Step(
-                            vm,
-                            Fate.RESTS,
-                            "",
-                            "its state is " + view.state() + ", and only running VMs are migrated"));
+        if (MovePlan.isStopped(view)) {
+            return Optional.empty();
         }
         if (view == null || !view.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING)) {
             return Optional.of(new Step(
                     vm, Fate.BUSY, "", view == null ? "its host reports no status for it" : "it is " + view.state()));
         }
-        if (late) {
-            return Optional.of(new Step(vm, Fate.STOPS, "", "the drain's deadline has passed"));
-        }
-        if (view.pausedByUser()) {
-            return Optional.of(new Step(vm, Fate.STAYS, "", "it is paused. Run 'stardust unpause " + vm + "'"));
-        }
-        if (movesByRestart(picture.vms().get(vm))) {
-            return FailoverPlan.relocationObstacle(picture, picture.vms().get(vm))
-                    .map(why -> new Step(vm, Fate.STAYS, "", why));
-        }
+        return late ? Optional.of(new Step(vm, Fate.STOPS, "", "the drain's deadline has passed")) : Optional.empty();
+    }
+
+    private void planMove(String vm, Set<String> settled) {
         try {
-            picture.requireMovable(vm);
-            return Optional.empty();
+            MovePlan move = picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
+                    ? MovePlan.of(picture, vm, views, restartOf(views.get(vm)))
+                    : withOlderNodes(picture.vms().get(vm), views.get(vm));
+            move.vms().stream()
+                    .filter(settled::contains)
+                    .findFirst()
+                    .ifPresentOrElse(
+                            other -> add(new Step(vm, Fate.BUSY, "", "it shares a volume with " + other)),
+                            () -> move.vms().forEach(member -> moves.put(member, move)));
         } catch (ClusterException e) {
-            return Optional.of(new Step(vm, Fate.STAYS, "", e.getMessage()));
+            stay(vm, e.getMessage());
         }
     }
 
-    private static Demand demand(Picture picture, VmView view) {
-        VmEntry vm = picture.vms().get(view.name());
-        return Demand.of(
-                picture, vm, isStopped(view) || movesByRestart(vm) ? vm.spec().needs() : view.hypervisorName());
+    private MovePlan.Restart restartOf(VmView view) {
+        if (drain.allowRestart() == null) {
+            return MovePlan.Restart.NEVER;
+        }
+        boolean cannotMigrate =
+                (drain.mustRestart() != null && drain.mustRestart().contains(view.name()))
+                        || hosts.stream()
+                                .noneMatch(other -> other.closed().isEmpty()
+                                        && other.hypervisors().contains(view.hypervisorName()));
+        return cannotMigrate && mayRestart(view.name()) ? MovePlan.Restart.ALWAYS : MovePlan.Restart.IF_NEEDED;
+    }
+
+    /** Whether the drain may restart this VM, although it could try a live migration. */
+    public boolean mayRestart(String vm) {
+        return drain.allowRestart() != null
+                && views.get(vm).in(VmState.RUNNING)
+                && picture.vms().get(vm).passing() == null;
+    }
+
+    /** Older nodes move only running VMs, containers, and stopped VMs that could fail over. */
+    private MovePlan withOlderNodes(VmEntry vm, VmView view) {
+        boolean stopped = MovePlan.isStopped(view);
+        Optional<String> obstacle;
+        if (stopped) {
+            obstacle = Optional.of("its state is " + view.state()
+                            + ", and a host with an older Stardust version moves only running VMs")
+                    .filter(why -> !isRelocatable(picture, view));
+        } else if (view.pausedByUser()) {
+            obstacle = Optional.of("it is paused. Run 'stardust unpause " + view.name() + "'");
+        } else if (movesByRestart(vm)) {
+            obstacle = FailoverPlan.relocationObstacle(picture, vm);
+        } else {
+            return MovePlan.of(picture, view.name(), views, MovePlan.Restart.NEVER);
+        }
+        if (obstacle.isPresent()) {
+            throw new ClusterException(ErrorCode.REFUSED, obstacle.get());
+        }
+        List<String> alone = List.of(view.name());
+        return new MovePlan(
+                MovePlan.Method.SNAPSHOT,
+                alone,
+                List.of(),
+                stopped ? Set.of() : Set.copyOf(alone),
+                MovePlan.demandOf(picture, alone));
+    }
+
+    private void place(List<Demand> demands) {
+        for (Decision decision : Placer.place(hosts, demands)) {
+            if (decision instanceof Decision.Placed placed) {
+                MovePlan move = moves.get(placed.demand().vm());
+                // A deadline ends the wait for a running VM.
+                boolean waits = drain.stopAtMs() == null && move.method() != MovePlan.Method.SNAPSHOT;
+                move.vms()
+                        .forEach(vm -> add(queued(
+                                vm,
+                                placed.hostId(),
+                                drain.failureOf(vm).filter(cause -> MovePlan.isStopped(views.get(vm)) || waits))));
+            } else if (decision instanceof Decision.Refused refused) {
+                moves.get(refused.demand().vm()).vms().forEach(vm -> stay(vm, refused.message()));
+            }
+        }
     }
 
     /** Whether a VM cannot migrate live, so that a drain stops it and starts it on the target with its disks. */
@@ -136,24 +254,9 @@ public final class DrainPlan {
         return !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
     }
 
-    private static boolean isStopped(VmView view) {
-        return view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
-    }
-
     /** Whether a VM is stopped, waits for a restart by its policy, and may run on another host. */
     public static boolean isRelocatable(Picture picture, VmView view) {
-        return isStopped(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
-    }
-
-    /** Returns the operations that record why a VM could not leave a host, if the host is still drained. */
-    public static List<Op> recordFailure(Picture picture, String host, String vm, String cause) {
-        Set<String> onHost = picture.placements().entrySet().stream()
-                .filter(placed -> placed.getValue().host().equals(host))
-                .map(Map.Entry::getKey)
-                .collect(Collectors.toSet());
-        return picture.find(Kind.DRAINS, host).stream()
-                .<Op>map(drain -> Kind.DRAINS.put(host, drain.withFailedMove(vm, cause, onHost)))
-                .toList();
+        return MovePlan.isStopped(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
     }
 
     /**

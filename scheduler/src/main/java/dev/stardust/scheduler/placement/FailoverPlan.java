@@ -114,7 +114,10 @@ public final class FailoverPlan {
     /** Returns a step with the entry to start on another host. The entry is null if the VM cannot fail over. */
     private static Step restartStep(Picture picture, String vm, Placement from, Instant now) {
         VmEntry entry = picture.vms().get(vm);
-        if (picture.goingTo(vm).filter(picture.living()::contains).isPresent() || picture.mayRunAhead(vm)) {
+        // The handover cancels the move of a stopped VM.
+        boolean migrates = !picture.isRelocating(vm)
+                && picture.goingTo(vm).filter(picture.living()::contains).isPresent();
+        if (migrates || picture.mayRunAhead(vm)) {
             return waits(vm, from, "its migration must be cancelled first");
         }
         Optional<String> bound = volumeObstacle(picture, entry);

@@ -39,6 +39,9 @@ public final class GuardPlan {
             if (then.size() < AT_ONCE && picture.isAt(vm, host, view.epoch())) {
                 GuardEntry here = new GuardEntry(new Placement(host, view.epoch()), false);
                 GuardEntry said = picture.find(Kind.GUARDS, vm).orElse(null);
+                if (said != null && said.due() && isLeftOfMove(view)) {
+                    continue;
+                }
                 // A VM without a worker keeps its guard as it is, because the kind of its next worker is not known yet.
                 boolean guarded = view.toRun()
                         && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent()
@@ -53,6 +56,11 @@ public final class GuardPlan {
             }
         }
         return new Change<>(when, then, null);
+    }
+
+    /** A VM may fail over to the target of its offline move, where it can start only once the partial copy is gone. */
+    private static boolean isLeftOfMove(VmView view) {
+        return view.operation() != null && (MovePlan.isStopped(view) || view.in(VmState.GONE));
     }
 
     /** Returns the VMs that the leader has assigned to the host and that the host has not started. */

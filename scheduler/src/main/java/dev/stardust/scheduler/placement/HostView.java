@@ -203,6 +203,12 @@ public record HostView(
         return memoryMib - usedMib;
     }
 
+    /** Returns this host as it is during its drain. */
+    HostView whenDrained() {
+        return new HostView(
+                id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, true, labels, diskFull);
+    }
+
     /** Returns this host with the VM added. */
     HostView with(Demand demand) {
         return changed(demand, 1);

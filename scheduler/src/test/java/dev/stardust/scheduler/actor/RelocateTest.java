@@ -110,8 +110,9 @@ final class RelocateTest {
 
     @Test
     void attemptRenewsAndReleasesOnlyItsOwnReservation() {
-        assertTrue(
-                relocate.renewal(booked()).then().contains(new Op.LeaseRenew("moving-web", Move.RESERVATION_TTL_MS)));
+        assertTrue(relocate.renewal(booked())
+                .then()
+                .contains(new Op.LeaseRenew("moving-web", MoveEntry.RESERVATION_TTL_MS)));
 
         Op ofAnother = Kind.BOOKINGS.put("web", new MoveEntry(MoveEntry.RELOCATION + "b", "target", null));
         for (Op change : List.of(Kind.BOOKINGS.delete("web"), ofAnother)) {

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.placement;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.registry.Op;
@@ -17,14 +18,18 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class DrainPlanTest {
@@ -64,11 +69,105 @@ final class DrainPlanTest {
         return Kind.HOSTS.put(name, new HostEntry(name, address, memoryMib, 2, null, false, 2, true, level));
     }
 
+    private static VmView view(String vm, String state) {
+        return new VmView(vm, state, "", 1, 0, "", 0, "kvm", null, null, true, 0);
+    }
+
+    private static Op[] sharingAVolume() {
+        ResolvedSpec web = SPEC.withVolumes(List.of(new VolumeMount("data", "/data", true, 64)));
+        return new Op[] {
+            Kind.VMS.put("web", new VmEntry(web, "", "", null, null)),
+            Kind.VMS.put("db", new VmEntry(web.toBuilder().name("db").build(), "", "", null, null)),
+            Kind.PLACEMENTS.put("db", new Placement("source", 1)),
+            Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
+            Kind.VOLUMES.put("spare", new VolumeEntry("source", 64))
+        };
+    }
+
+    private static DrainPlan plan(Picture picture, DrainEntry drain, String webState, String dbState) {
+        return new DrainPlan(
+                picture, "source", drain, Map.of("web", view("web", webState), "db", view("db", dbState)), 1);
+    }
+
+    private static List<Fate> fates(DrainPlan plan) {
+        return plan.vms().stream().map(DrainPlan.Step::fate).toList();
+    }
+
     @Test
-    void stoppedVmMovesOnlyIfItAwaitsRestartAndCanRunElsewhere() {
-        assertEquals(Fate.QUEUED, fateOfStoppedVm(true));
-        assertEquals(Fate.RESTS, fateOfStoppedVm(false));
-        assertEquals(Fate.RESTS, fateOfStoppedVm(true, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
+    void vmsThatShareAVolumeMoveTogetherAndRestartOnlyWithPermission() {
+        Picture picture = picture(sharingAVolume());
+        MovePlan stopped = plan(picture, new DrainEntry(null), "stopped", "ended")
+                .moveOf("web")
+                .orElseThrow();
+        assertEquals(List.of("db", "web"), stopped.vms());
+        assertEquals(List.of("data"), stopped.volumes());
+        assertEquals(Set.of(), stopped.restarts());
+
+        DrainPlan refused = plan(picture, new DrainEntry(null), "running", "stopped");
+        assertEquals(List.of(Fate.RESTS, Fate.STAYS), fates(refused));
+        refused.vms().forEach(step -> assertTrue(step.why().contains("To restart web on the target"), step.why()));
+
+        DrainEntry allowed = new DrainEntry(null).allowingRestart();
+        assertEquals(
+                Set.of("web"),
+                plan(picture, allowed, "running", "stopped")
+                        .moveOf("db")
+                        .orElseThrow()
+                        .restarts());
+        assertEquals(List.of(Fate.BUSY, Fate.BUSY), fates(plan(picture, allowed, "starting", "stopped")));
+    }
+
+    @Test
+    void aGroupNeedsMemoryForAllItsVms() {
+        Picture roomy = picture(sharingAVolume());
+        int oneMib = roomy.costMib(roomy.vms().get("web"), "target");
+        Op[] tight = Stream.concat(
+                        Stream.of(sharingAVolume()), Stream.of(host("target", 2 * oneMib - 1, HostEntry.LEVEL)))
+                .toArray(Op[]::new);
+        assertEquals(
+                List.of(Fate.RESTS, Fate.RESTS),
+                fates(plan(picture(tight), new DrainEntry(null), "stopped", "stopped")));
+    }
+
+    @Test
+    void anUnusedVolumeMovesOnItsOwn() {
+        assertEquals(
+                List.of(new DrainPlan.Step("spare", Fate.QUEUED, "target", "")),
+                plan(picture(sharingAVolume()), new DrainEntry(null), "stopped", "stopped")
+                        .volumes());
+    }
+
+    @Test
+    void aVmWhoseMigrationsFailIsRestartedIfThatIsAllowed() {
+        Function<DrainEntry, MovePlan.Method> method = drain -> plan(picture(), drain, "running", "gone")
+                .moveOf("web")
+                .orElseThrow()
+                .method();
+        DrainEntry allowed = new DrainEntry(null).allowingRestart();
+        assertEquals(MovePlan.Method.LIVE, method.apply(allowed));
+        assertEquals(MovePlan.Method.LIVE, method.apply(allowed.withFailedMove("web", "disk full", Set.of("web"))));
+        assertEquals(MovePlan.Method.OFFLINE, method.apply(allowed.restarting("web")));
+        Picture autoRemoved = picture(Kind.VMS.put("web", new VmEntry(SPEC, "", "", null, null).thatPasses()));
+        assertEquals(
+                MovePlan.Method.LIVE,
+                plan(autoRemoved, allowed.restarting("web"), "running", "gone")
+                        .moveOf("web")
+                        .orElseThrow()
+                        .method());
+    }
+
+    @Test
+    void withAnOlderNodeAStoppedVmMovesOnlyIfItAwaitsRestartAndCanFailOver() {
+        Op older = host("source", 1024, HostEntry.DENSITY_LEVEL);
+        assertEquals(Fate.QUEUED, fateOfStoppedVm(true, older));
+        assertEquals(Fate.RESTS, fateOfStoppedVm(false, older));
+        assertEquals(Fate.RESTS, fateOfStoppedVm(true, older, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
+    }
+
+    @Test
+    void aStoppedVmMovesIfAnotherHostCanRunIt() {
+        assertEquals(Fate.QUEUED, fateOfStoppedVm(false));
+        assertEquals(Fate.QUEUED, fateOfStoppedVm(true, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
         assertEquals(Fate.RESTS, fateOfStoppedVm(true, host("target", 32, HostEntry.LEVEL)));
     }
 

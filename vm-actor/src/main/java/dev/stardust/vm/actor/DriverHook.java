@@ -1,9 +1,12 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.driver.host.Driver;
 import dev.stardust.vm.start.BlockingTasks.Step;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
 
 /** The driver that runs a VM, and what the driver keeps for it. */
 record DriverHook(HostServices host) implements VmHook {
@@ -20,6 +23,13 @@ record DriverHook(HostServices host) implements VmHook {
                 .filter(text -> !text.isEmpty())
                 .findFirst()
                 .orElseGet(() -> host.history.warning(vm));
+    }
+
+    @Override
+    public void storedFiles(String vm, Map<String, Path> files) {
+        Path log = host.disks.directories().serialLog(vm);
+        files.put("log", log);
+        files.put("log-times", new SerialLogTimes(log).file());
     }
 
     @Override

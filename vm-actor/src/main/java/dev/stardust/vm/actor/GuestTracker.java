@@ -7,7 +7,9 @@ import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.spec.Hypervisor;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -45,6 +47,9 @@ final class GuestTracker {
     private final Map<String, GuestView> views = new HashMap<>();
 
     private final Map<String, Signal> signals = new HashMap<>();
+
+    /** The VMs that are paused, also while they migrate. */
+    private final Set<String> paused = new HashSet<>();
 
     /** The exits of main commands, kept until the VM starts again. */
     private final Map<String, VmEvent> commandEnds = new HashMap<>();
@@ -111,6 +116,14 @@ final class GuestTracker {
     /** Starts or stops managing a guest after its VM has changed state. */
     void onStateChange(VmView view, VmRecord record) {
         String vm = view.name();
+        if (isMigratingPaused(view)) {
+            return;
+        }
+        if (view.in(VmState.PAUSED)) {
+            paused.add(vm);
+        } else {
+            paused.remove(vm);
+        }
         if (HostActor.isExecutingHere(view)) {
             Hypervisor hypervisor = Stream.of(Hypervisor.values())
                     .filter(known -> known.label().equals(view.hypervisorName()))
@@ -140,7 +153,13 @@ final class GuestTracker {
         }
     }
 
+    /** Whether the VM is outgoing although its guest does not execute. */
+    boolean isMigratingPaused(VmView view) {
+        return view.in(VmState.OUTGOING) && paused.contains(view.name());
+    }
+
     void forget(String vm) {
+        paused.remove(vm);
         views.remove(vm);
         commandEnds.remove(vm);
         signals.remove(vm);

@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -275,6 +276,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(TakeUp.class, this::onTakeUp)
                 .onMessage(TakeIn.class, this::onTakeIn)
+                .onMessage(MoveHold.Lock.class, this::onLockForMove)
                 .onMessage(Lookup.class, this::onLookup)
                 .onMessage(MachineTold.class, this::onMachineTold)
                 .onMessage(VmChanged.class, this::onVmChanged)
@@ -411,6 +413,29 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return this;
     }
 
+    private Behavior<Command> onLockForMove(MoveHold.Lock m) {
+        try {
+            if (!router.isReady()) {
+                router.stillStarting("").orThrow();
+            }
+            for (VmRecord vm : m.arriving()) {
+                if (vms.containsKey(vm.name())) {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "another copy of VM " + vm.name() + " is still on that host: try again shortly");
+                }
+            }
+            Runnable unlock = volumes.lockForMove(m.volumes(), m.vms());
+            m.arriving()
+                    .forEach(vm ->
+                            spawn(vm, VmActor.resume(services, getContext().getSelf(), vm, vm.state(), null)));
+            m.unlock().complete(unlock);
+        } catch (ClusterException e) {
+            m.unlock().completeExceptionally(e);
+        }
+        return this;
+    }
+
     private Behavior<Command> onLookup(Lookup m) {
         m.answer().accept(Optional.ofNullable(vms.get(m.vm())).map(HostedVm::record));
         return this;
@@ -453,7 +478,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private void statusChanged(String name) {
         HostedVm vm = vms.get(name);
-        if (vm != null) {
+        if (vm != null && !guestTracker.isMigratingPaused(vm.view())) {
             local.ifPresent(
                     real -> real.hooks().statusChanged(vm.record().spec(), guestTracker.withGuestStatus(vm.view())));
         }

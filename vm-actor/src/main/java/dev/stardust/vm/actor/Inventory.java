@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Startup reconciliation: compares the VMs that a starting node finds on its host with the cluster state, and decides
@@ -116,6 +117,16 @@ public final class Inventory {
      * belongs to another host is marked as left behind, so that its disks are preserved.
      */
     public static Change<Void> reclaim(String self, Map<String, VmRecord> records, Picture picture) {
+        return reclaim(self, records, Map.of(), picture);
+    }
+
+    /**
+     * Also reclaims the volumes that have moved here since the backup. Internal: not part of the supported API.
+     *
+     * @param volumeIds the id of each volume that this host stores, by name
+     */
+    public static Change<Void> reclaim(
+            String self, Map<String, VmRecord> records, Map<String, String> volumeIds, Picture picture) {
         List<Compare> when = new ArrayList<>();
         List<Op> then = new ArrayList<>();
         if (picture.find(Kind.RECLAIMS, self).isEmpty()) {
@@ -126,8 +137,20 @@ public final class Inventory {
         Set<String> held = MountableVolumes.heldVolumes(
                 records.values().stream().map(VmRecord::spec).toList());
         Map<String, VolumeEntry> volumes = new TreeMap<>();
+        Set<String> attached = records.values().stream()
+                .flatMap(vm -> vm.spec().extras().volumes().stream())
+                .map(VolumeMount::name)
+                .collect(Collectors.toSet());
+        // The cluster has continued without a late host, and may have filled its volumes again.
+        boolean late = picture.find(Kind.RECLAIMS, self).equals(Optional.of(LATE));
         picture.volumes().forEach((name, volume) -> {
-            if (volume.host().equals(self) && volume.mountable() != null && !held.contains(name)) {
+            boolean movedHere = !volume.host().equals(self)
+                    && volume.id() != null
+                    && volume.id().equals(volumeIds.get(name));
+            if (movedHere && !late && !attached.contains(name)) {
+                when.add(picture.unchanged(Kind.VOLUMES, name));
+                volumes.put(name, volume.movedTo(self).withMountable(false));
+            } else if (volume.host().equals(self) && volume.mountable() != null && !held.contains(name)) {
                 when.add(picture.unchanged(Kind.VOLUMES, name));
                 volumes.put(name, volume.withMountable(false));
             }

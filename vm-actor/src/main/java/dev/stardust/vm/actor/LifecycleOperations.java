@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -16,6 +17,9 @@ import java.util.function.Consumer;
 record LifecycleOperations(VmContext vm) {
     /** A start cannot be interrupted in the middle of a step, which may be a long download. */
     private static final Duration CANCELLED_START_WAIT = Duration.ofSeconds(5);
+
+    /** A guest without an agent gets a minute to react to its power button. */
+    private static final RetryPolicy POWER_OFF = RetryPolicy.POLL.withinSeconds(60);
 
     private VmTransitions transitions() {
         return vm.transitions;
@@ -92,10 +96,37 @@ record LifecycleOperations(VmContext vm) {
             }
         }
         VmEvent event = graceful ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
+        // The move of a stopped VM has no guest to wait for, so any stop cancels it.
+        boolean moves = vm.state().rests() && vm.queue.has(OperationKind.MIGRATE_OUT::equals);
         submit(
-                Operation.instant(graceful ? OperationKind.STOP : OperationKind.KILL, once, () -> transitions()
-                        .stop(event, cause, once)),
+                Operation.instant(
+                        graceful && !moves ? OperationKind.STOP : OperationKind.KILL, once, () -> transitions()
+                                .stop(event, cause, once)),
                 graceful && hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+    }
+
+    /** Shuts the guest down, unless the VM is stopped already. */
+    void stopForMove(StopCause cause, Consumer<VmReply> reply) {
+        RemoteMachine machine = vm.runningMachine().orElse(null);
+        if (machine != null && !hasAgent()) {
+            transitions().shutdownRequested(0, cause);
+            CompletableFuture<Void> pressed = machine.pressPowerButton().toCompletableFuture();
+            awaitPowerOff(pressed, POWER_OFF.start(), cause, reply);
+        } else if (vm.state().rests()) {
+            reply.accept(VmReply.done(vm.name));
+        } else {
+            stop(true, cause, reply);
+        }
+    }
+
+    private void awaitPowerOff(CompletableFuture<?> pressed, Retry retry, StopCause cause, Consumer<VmReply> reply) {
+        if (vm.state() == VmState.RUNNING && !pressed.isCompletedExceptionally() && retry.failed()) {
+            vm.after(POWER_OFF.delay(), () -> awaitPowerOff(pressed, retry, cause, reply));
+        } else if (vm.state().rests() || vm.state() == VmState.GONE) {
+            reply.accept(VmReply.done(vm.name));
+        } else {
+            stop(false, cause, reply);
+        }
     }
 
     /** Only a removal that the cluster insists on cancels a migration: {@code rm} without --force must fail. */

@@ -3,10 +3,13 @@ package dev.stardust.vm.actor;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.persistence.save.SaveFormat;
 import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -47,6 +50,11 @@ record PersistentMemoryHook(HostServices host) implements VmHook {
     @Override
     public void wakeFailed(String vm, GuestWork guests, String why) {
         host.persistent.ifPresent(memories -> memories.suspend(vm));
+    }
+
+    @Override
+    public void storedFiles(String vm, Map<String, Path> files) {
+        files.put("memory", DataLayout.memories(host.data).resolve(vm).resolve(SaveFormat.FILE));
     }
 
     /** Destroys a machine whose start was interrupted, because its persistent memory may be incomplete. */

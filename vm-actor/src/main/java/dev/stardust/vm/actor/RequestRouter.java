@@ -94,6 +94,9 @@ final class RequestRouter {
                         by(m -> submit(
                                 m.vm(), m.reply(), vm -> new SleepOperations(vm).sleep(m.why(), false, m.reply()))))
                 .onMessage(
+                        SleepRequest.Wake.class,
+                        by(m -> submit(m.vm(), m.reply(), vm -> new SleepOperations(vm).wake(m.reply()))))
+                .onMessage(
                         Step.class,
                         by(m -> forward(
                                 m.vm(), new VmCommand.Submit(vm -> new MigrationOperations(vm).step(m)), m.reply())))

@@ -68,7 +68,7 @@ final class RestartTracker {
 
     /** Returns the record for a new start. */
     VmRecord starting(VmRecord vm, boolean byItself) {
-        boolean counts = !reboots && !vm.wasStoppedFor(StopCause.Kind.DRAIN);
+        boolean counts = !reboots && !vm.wasStoppedToLeave();
         int restarts = !byItself ? 0 : vm.restarts() + (counts ? 1 : 0);
         answered = false;
         reboots = false;
@@ -118,7 +118,7 @@ final class RestartTracker {
     private boolean isToRun(VmRecord vm, VmState state) {
         return vm.stoppedIn() == null
                 ? !state.rests() || reboots(vm) || delayMs(vm).isPresent()
-                : vm.wasStoppedFor(StopCause.Kind.DRAIN) && delayMs(vm).isPresent();
+                : vm.wasStoppedToLeave() && delayMs(vm).isPresent();
     }
 
     /** Returns the VM's status for other nodes and for users. {@code machine} may be null. */

@@ -25,6 +25,9 @@ public sealed interface SleepRequest extends HostActor.Command {
     /** Puts a VM to sleep. Its connections are cut only if it waits for memory. */
     record Sleep(String vm, Reason why, Consumer<VmReply> reply) implements SleepRequest {}
 
+    /** Wakes a sleeping VM. */
+    record Wake(String vm, Consumer<VmReply> reply) implements SleepRequest {}
+
     /** Pauses a running VM. */
     record Pause(String vm, Reason why, Consumer<VmReply> reply) implements SleepRequest {}
 

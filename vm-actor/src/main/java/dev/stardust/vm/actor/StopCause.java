@@ -22,6 +22,8 @@ public record StopCause(Kind kind, String text) {
     public enum Kind {
         /** The VM starts again at once. */
         RESTART,
+        /** The VM starts again when its move has ended, whatever its restart policy. */
+        MOVE,
         /** With {@code always} or {@code unless-stopped} the VM starts again when the drain ends. */
         DRAIN,
         /** With {@code always} the VM starts again after its host has rebooted. */
@@ -43,6 +45,11 @@ public record StopCause(Kind kind, String text) {
     /** A stop that is the first half of a move off a drained host. */
     public static StopCause leaving(String host) {
         return new StopCause(Kind.DRAIN, "it is moving off the drained host " + host);
+    }
+
+    /** A stop that is the first half of a move by a restart. */
+    static StopCause movingTo(String host) {
+        return new StopCause(Kind.MOVE, "it was shut down for its move to " + host);
     }
 
     /** A stop because a deployment was scaled down or pruned. */

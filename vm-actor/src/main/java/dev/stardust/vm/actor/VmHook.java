@@ -8,7 +8,9 @@ import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -114,6 +116,9 @@ interface VmHook {
     default CompletionStage<?> moved(Move move, boolean stays) {
         return CompletableFuture.completedStage(null);
     }
+
+    /** Adds the files that a stopped VM takes along in a move, besides its disks. A key means the same on every host. */
+    default void storedFiles(String vm, Map<String, Path> files) {}
 
     // Recover after a node restart: in the order of the list. A hook that fails for one VM does not stop the others.
 

@@ -7,9 +7,11 @@ import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -138,6 +140,11 @@ final class VmHooks implements VmHook {
     @Override
     public CompletionStage<?> moved(Move move, boolean stays) {
         return chain(hook -> hook.moved(move, stays));
+    }
+
+    @Override
+    public void storedFiles(String vm, Map<String, Path> files) {
+        forward.forEach(hook -> hook.storedFiles(vm, files));
     }
 
     @Override

@@ -64,9 +64,7 @@ final class VmLifecycle {
         if (event instanceof VmEvent.Resumed) {
             return VmState.RUNNING;
         }
-        return event instanceof VmEvent.OutgoingBegun || event instanceof VmEvent.CommandEnded
-                ? null
-                : whileRunning(event);
+        return event instanceof VmEvent.CommandEnded ? null : whileRunning(event);
     }
 
     private static VmState whileSleeping(VmEvent event) {
@@ -74,12 +72,17 @@ final class VmLifecycle {
             return VmState.FAILED;
         }
         boolean needsMachine = event instanceof VmEvent.Paused
+                || event instanceof VmEvent.OutgoingBegun
                 || event instanceof VmEvent.GuestEnded
                 || event instanceof VmEvent.MachineFailed;
         return needsMachine ? null : whilePaused(event);
     }
 
+    /** The migration of a paused VM ends with {@link VmEvent.Paused}, on either host. */
     private static VmState whileOutgoing(VmEvent event) {
+        if (event instanceof VmEvent.Paused) {
+            return VmState.PAUSED;
+        }
         if (event instanceof VmEvent.OutgoingAborted) {
             return VmState.RUNNING;
         }
@@ -93,6 +96,9 @@ final class VmLifecycle {
     }
 
     private static VmState whileIncoming(VmEvent event) {
+        if (event instanceof VmEvent.Paused) {
+            return VmState.PAUSED;
+        }
         if (event instanceof VmEvent.IncomingDone) {
             return VmState.RUNNING;
         }

@@ -42,8 +42,17 @@ public record VmRecord(
      *
      * @param attempt the id of the migration attempt
      * @param bootId the host's boot id when the migration began
+     * @param suspended how the VM was suspended on its source; null if it was running
      */
-    public record Arrival(String attempt, String bootId) {}
+    public record Arrival(String attempt, String bootId, Suspended suspended) {
+        /** The migration of a running VM. */
+        public Arrival(String attempt, String bootId) {
+            this(attempt, bootId, null);
+        }
+    }
+
+    /** The state, PAUSED or SLEEPING, that a VM returns to after a migration. Internal: not part of the supported API. */
+    public record Suspended(VmState state, String reason, ReasonCode reasonCode) {}
 
     public VmRecord {
         reasonCode = reasonCode == null ? LegacyReasons.code(reason) : reasonCode;
@@ -192,6 +201,28 @@ public record VmRecord(
         return stopCause != null && stopCause.kind() == kind;
     }
 
+    /** Returns whether the VM was stopped only so that it can leave its host. */
+    boolean wasStoppedToLeave() {
+        return wasStoppedFor(StopCause.Kind.DRAIN) || wasStoppedFor(StopCause.Kind.MOVE);
+    }
+
+    /** Returns the record that a stopped VM has on the target of its move. A stop lasts until this host reboots. */
+    VmRecord movedHere() {
+        return new VmRecord(
+                name,
+                spec,
+                epoch + 1,
+                state,
+                reason,
+                "",
+                null,
+                exitCode,
+                stoppedIn == null ? null : BootId.current(),
+                restarts,
+                stopCause,
+                reasonCode);
+    }
+
     /** Returns a copy with another epoch. */
     public VmRecord at(long newEpoch) {
         return new VmRecord(
@@ -211,19 +242,21 @@ public record VmRecord(
 
     /** Returns the record of this VM after a migration attempt has started its guest on this host. */
     public VmRecord startedFor(String attempt, long newEpoch) {
+        Suspended before = arrival == null ? null : arrival.suspended();
+        boolean paused = before != null && before.state() == VmState.PAUSED;
         return new VmRecord(
                 name,
                 spec,
                 newEpoch,
-                VmState.RUNNING,
-                "",
+                paused ? VmState.PAUSED : VmState.RUNNING,
+                paused ? before.reason() : "",
                 attempt,
                 arrival,
                 exitCode,
                 stoppedIn,
                 restarts,
                 stopCause,
-                ReasonCode.OTHER);
+                paused ? before.reasonCode() : ReasonCode.OTHER);
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.HashMap;
@@ -87,6 +88,24 @@ final class VolumeLocks {
                     ErrorCode.CONFLICT,
                     "cannot delete volume " + volume + ": it is attached to these VMs: " + String.join(", ", users)));
         }
+    }
+
+    /** Locks volumes for a move with these stopped VMs, and returns the action that unlocks them. Fails with CONFLICT. */
+    synchronized Runnable lockForMove(List<String> volumes, Set<String> moving) {
+        for (String volume : volumes) {
+            List<String> others = VolumeUse.users(volume, uses()).stream()
+                    .filter(vm -> !moving.contains(vm))
+                    .toList();
+            if (busy.contains(volume) || !others.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        others.isEmpty()
+                                ? busyMessage(volume)
+                                : "volume " + volume + " is still attached to " + String.join(", ", others));
+            }
+        }
+        busy.addAll(volumes);
+        return () -> volumes.forEach(busy::remove);
     }
 
     /** Performs a volume operation, unless a running VM conflicts with it. */

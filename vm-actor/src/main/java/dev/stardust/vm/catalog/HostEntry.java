@@ -74,8 +74,11 @@ public record HostEntry(
     /** Adds the cluster network, and the options of a deploy that override its file. */
     public static final int NETWORK_LEVEL = 9;
 
+    /** Adds the moves of stopped, paused and sleeping VMs and of unused volumes. */
+    public static final int OFFLINE_MOVE_LEVEL = 10;
+
     /** The feature level of this version. */
-    public static final int LEVEL = NETWORK_LEVEL;
+    public static final int LEVEL = OFFLINE_MOVE_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

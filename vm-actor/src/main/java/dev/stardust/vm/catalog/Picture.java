@@ -323,8 +323,8 @@ public final class Picture {
         if (isRelocating(vm)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot start VM " + vm + ": it is moving off its drained host. Follow it with 'stardust events -f "
-                            + vm + "'");
+                    "cannot start VM " + vm + ": it is moving to another host. Follow it with 'stardust events -f " + vm
+                            + "'");
         }
     }
 
@@ -415,7 +415,7 @@ public final class Picture {
                                 + (volume.readOnly()
                                         ? "read-only"
                                         : "shared by " + String.join(", ", usersOf(volume.name())))
-                                + ". A volume can move only with a VM that is its only user and mounts it read-write");
+                                + ". A volume can move live only with a VM that is its only user and mounts it read-write");
             }
         }
     }

@@ -38,6 +38,11 @@ public record ReplicaEntry(String holder, String base, String head, String since
         return new ReplicaEntry(holder, folded, head, earlier.head, bytes - earlier.bytes, batches - earlier.batches);
     }
 
+    /** Returns a copy after the holder's local copy has moved to another host. */
+    ReplicaEntry heldBy(String other) {
+        return new ReplicaEntry(other, base, head, since, bytes, batches);
+    }
+
     /** Returns the chunk id of a batch, or the zero id for null. */
     public static ChunkId id(String batch) {
         return batch == null ? ChunkId.ZERO : ChunkId.ofHex(batch);

@@ -32,7 +32,7 @@ public final class SaveRestrictions {
                     ErrorCode.REFUSED,
                     vm.name()
                             + " is a container, so it cannot be migrated live, and its memory cannot be saved. 'stardust snapshot create "
-                            + vm.name() + "' saves its disks, and 'stardust drain' restarts it on another host");
+                            + vm.name() + "' saves its disks, and 'stardust migrate' restarts it on another host");
         }
         requireNoFolders(vm);
     }
@@ -42,13 +42,13 @@ public final class SaveRestrictions {
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot save or move VM " + vm.name()
+                    "cannot save or live-migrate VM " + vm.name()
                             + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
         }
     }
 
     /** Refuses a VM that mounts a host directory. */
-    static void requireNoFolders(ResolvedSpec vm) {
+    public static void requireNoFolders(ResolvedSpec vm) {
         if (!vm.extras().folders().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

@@ -155,6 +155,11 @@ public final class HostDisks {
         disk(spec.name(), folder, serial(index), spec.disks().get(index), 0);
     }
 
+    /** Creates the extent map of a disk that arrives from another host, where it had this original manifest. */
+    public void create(Path folder, int disk, ChunkId origin) throws IOException {
+        writeExtentMap(layers(folder, disk).extents(), origin);
+    }
+
     /** Deletes the files of a disk that no machine has open. */
     public static void delete(Path folder, int disk) throws IOException {
         // The extent map goes last, so that an interrupted deletion is repeated.

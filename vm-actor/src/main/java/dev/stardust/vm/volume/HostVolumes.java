@@ -33,6 +33,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -180,6 +181,23 @@ public final class HostVolumes {
             }
             create(whole, files, id);
             resume(volume.name());
+        }
+    }
+
+    /** Returns the names and ids of the volumes that have an id. */
+    public Map<String, String> ids() throws IOException {
+        Map<String, String> found = new TreeMap<>();
+        for (String volume : names()) {
+            VolumeIds.read(folder(volume)).ifPresent(id -> found.put(volume, id));
+        }
+        return found;
+    }
+
+    /** Moves the directory of an earlier volume with that name out of the way. */
+    public void setAsideLeftover(String volume) throws IOException {
+        Optional<String> id = ids.of(volume);
+        synchronized (this) {
+            setAsideLeftover(volume, id);
         }
     }
 

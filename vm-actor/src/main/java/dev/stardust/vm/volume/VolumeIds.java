@@ -64,7 +64,7 @@ record VolumeIds(Supplier<Optional<Map<String, VolumeEntry>>> confirmed) {
     }
 
     /** A worker can write to the directory, so the file may be a link or have any content. */
-    private static Optional<String> read(Path directory) throws IOException {
+    static Optional<String> read(Path directory) throws IOException {
         Path file = directory.resolve(FILE);
         if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
             return Optional.empty();

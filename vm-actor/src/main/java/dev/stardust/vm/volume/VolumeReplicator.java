@@ -162,7 +162,7 @@ public final class VolumeReplicator implements AutoCloseable {
     }
 
     /** Rebuilds a volume from its replica, if the replica is newer than the local data. Blocks. */
-    void restoreIfStale(String volume) {
+    public void restoreIfStale(String volume) {
         if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
             return;
         }

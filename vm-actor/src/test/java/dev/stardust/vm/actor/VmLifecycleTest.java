@@ -71,10 +71,10 @@ final class VmLifecycleTest {
     }
 
     @Test
-    void onlyRunningVmCanMigrate() {
+    void onlyAVmWithAMachineCanMigrateLive() {
         for (VmState state : VmState.values()) {
             assertEquals(
-                    state == VmState.RUNNING,
+                    state == VmState.RUNNING || state == VmState.PAUSED,
                     VmLifecycle.next(state, new VmEvent.OutgoingBegun("a")).isPresent(),
                     state.name());
         }

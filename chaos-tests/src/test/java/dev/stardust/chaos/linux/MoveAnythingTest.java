@@ -1,0 +1,219 @@
+package dev.stardust.chaos.linux;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Moves VMs in every state, containers and volumes. The containers give real file systems to compare. */
+@Timeout(900)
+class MoveAnythingTest {
+    private static final int NUMBER = 2;
+    private static final String CONTAINER = "run --runtime container -d --host node-2 --name ";
+
+    private Operator user;
+
+    private Cli cli() {
+        return Cli.of(user.nodes(), user.at());
+    }
+
+    /** Fills a file in a container, and returns its checksum. */
+    private String fill(String container, String file, int mib) throws Exception {
+        return user.shell(
+                container, "busybox head -c " + (mib << 20) + " /dev/urandom >" + file + "; busybox md5sum " + file);
+    }
+
+    private void assertSum(String container, String expected) throws Exception {
+        user.await("/vms/" + container, "ready", "true");
+        assertEquals(
+                expected,
+                user.shell(container, "busybox md5sum " + expected.strip().split(" +", -1)[1]));
+    }
+
+    private void assertAt(String vm, String host, String state) {
+        assertEquals(host + " " + state, user.of(vm, "host") + " " + user.of(vm, "state"), vm);
+    }
+
+    private GuestLog log(String vm) {
+        return GuestLog.read(user.nodes().member(user.of(vm, "host")).serialLog(vm));
+    }
+
+    private long beats(String vm) {
+        return log(vm).last().map(GuestLog.Heartbeat::n).orElse(0L);
+    }
+
+    /** A guest that has rebooted would count from 0 again. */
+    private void assertContinues(String vm, long beatsBefore) {
+        assertTrue(beats(vm) >= beatsBefore, vm + " has kept its log");
+        LocalCluster.await(vm + " continues", Operator.LIMIT_MS, () -> beats(vm) > beatsBefore + 2);
+        List<GuestLog.Heartbeat> all = log(vm).heartbeats();
+        assertEquals(
+                all.size(), all.stream().map(GuestLog.Heartbeat::n).distinct().count(), vm + " has not rebooted");
+        assertEquals(0, all.get(all.size() - 1).errors());
+    }
+
+    private void startGuest(String vm) throws Exception {
+        String args = "fill_mib=16 random_pct=100 rate_mibs=0 disk_read=0 hb_ms=200";
+        cli().run("run", "--name", vm, "--memory", "32MiB", "--host", "node-2", "--args", args)
+                .ok();
+        LocalCluster.await(vm + " runs", Operator.LIMIT_MS, () -> beats(vm) > 0);
+    }
+
+    @Test
+    void aHostWithEveryKindOfVmAndVolumeDrainsAndLeaves() throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts(NUMBER)) {
+            user = hosts.add().add().start();
+            user.out(CONTAINER + "seed -v unused:/unused -v shared:/shared -v copied:/copied:replicated box sleep 999");
+            String unused = fill("seed", "/unused/a", 2);
+            String shared = fill("seed", "/shared/a", 1);
+            String copied = fill("seed", "/copied/a", 1);
+            user.out("rm --force seed");
+            user.out("volume create empty --host node-2");
+            user.out(CONTAINER + "reader-1 -v shared:/shared:ro box sleep 999");
+            user.out(CONTAINER + "reader-2 -v shared:/shared:ro box sleep 999");
+            user.out(CONTAINER + "stopped -v copied:/copied:replicated box sleep 999");
+            String own = fill("stopped", "/a", 2);
+            user.out("stop -t 0 stopped");
+            for (String vm : List.of("running", "paused", "sleeping")) {
+                startGuest(vm);
+            }
+            user.out("pause paused");
+            user.out("sleep sleeping");
+            long pausedBeats = beats("paused");
+            long sleepingBeats = beats("sleeping");
+
+            user.type("volume move shared").refused(4, "attached to reader-1, reader-2");
+            String plan = user.out("drain node-2 --dry-run");
+            for (String line : List.of(
+                    "vm +running +live +node-1 +3\\d.*",
+                    "vm +stopped +offline +node-1 .* MiB .*",
+                    "vm +reader-2 +restart +node-1 .*",
+                    "volume +unused +offline +node-1 .*")) {
+                assertTrue(plan.lines().anyMatch(shown -> shown.strip().matches(line)), line + " in\n" + plan);
+            }
+            assertAt("stopped", "node-2", "stopped");
+
+            cli().runLong("drain", "node-2", "--watch").ok();
+            Member source = user.nodes().member("node-2");
+            LocalCluster.await("node-2 has deleted its copies", Operator.LIMIT_MS, () -> Stream.of("vms", "volumes")
+                    .allMatch(directory ->
+                            source.data().resolve(directory).toFile().list().length == 0));
+            Cli.of(user.nodes(), source).runLong("node", "leave").ok();
+
+            assertAt("stopped", "node-1", "stopped");
+            assertAt("paused", "node-1", "paused");
+            assertEquals(pausedBeats, beats("paused"), "the paused guest has not run");
+            user.await("/vms/sleeping", "state", "sleeping");
+            user.out("unpause paused");
+            user.out("wake sleeping");
+            assertContinues("paused", pausedBeats);
+            assertContinues("sleeping", sleepingBeats);
+            assertContinues("running", beats("running"));
+            user.out("start stopped");
+            assertSum("stopped", own);
+            assertSum("stopped", copied);
+            assertSum("reader-1", shared);
+            assertSum("reader-2", shared);
+            user.out("run --runtime container -d --name user -v unused:/unused -v empty:/empty box sleep 999");
+            assertSum("user", unused);
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void anInterruptedMoveLeavesOneCompleteCopy() throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts(NUMBER)) {
+            user = hosts.add().add().add().start();
+            user.out(CONTAINER + "box -v data:/data box sleep 9999");
+            String own = fill("box", "/a", 24);
+            String data = fill("box", "/data/a", 24);
+
+            String job = slowMove("box");
+            user.type("start box").refused(4, "moving to another host");
+            user.type("snapshot create box").refused(6, "moving to node-3");
+            user.type("volume resize data 20GiB").refused(4, "is being copied");
+            user.out("migrate box --cancel");
+            assertFails(job, "cancelled");
+            assertSum("box", own);
+
+            String stopped = slowMove("box");
+            user.out("stop box");
+            assertFails(stopped, "cancelled");
+            assertAt("box", "node-2", "stopped");
+
+            for (String host : List.of("node-3", "node-2")) {
+                String interrupted = slowMove("box");
+                Member node = user.nodes().member(host);
+                LocalCluster.killNode(node);
+                user.nodes().start(node);
+                user.nodes().awaitState(node, "member", Operator.LIMIT_MS);
+                assertFails(interrupted, "");
+            }
+            assertAt("box", "node-2", "stopped");
+            assertTrue(user.out("migrate box --to node-3").contains("box is stopped on node-3: "));
+            user.out("start box");
+            assertTrue(user.out("migrate box --to node-2").matches("(?s).*box runs on node-2: .*, restarted\n"));
+            assertSum("box", own);
+            assertSum("box", data);
+            user.out("rm --force box");
+            assertTrue(user.out("volume move data --to node-3").startsWith("data is on node-3: "));
+            user.out("run --runtime container -d --name again -v data:/data box sleep 999");
+            assertAt("again", "node-3", "running");
+            assertSum("again", data);
+
+            startGuest("paused");
+            user.out("pause paused");
+            long beats = beats("paused");
+            String live = slowMove("paused");
+            user.out("migrate paused --cancel");
+            user.await(live, "state", "failed");
+            assertAt("paused", "node-2", "paused");
+            assertTrue(user.out("migrate paused --to node-3").contains("paused is paused on node-3: "));
+            assertEquals(beats, beats("paused"));
+            user.out("unpause paused");
+            assertContinues("paused", beats);
+            user.out("sleep paused");
+            assertTrue(user.out("migrate paused --to node-2").contains("paused is sleeping on node-2: "));
+            user.type("migrate paused --restart").refused(6, "it is sleeping");
+            user.out("wake paused");
+            assertTrue(user.out("migrate paused --restart").matches("(?s).*paused runs on node-[13]: .*, restarted\n"));
+        }
+    }
+
+    /** Starts a move to node-3 at 1 MiB/s, waits until it has made progress, and returns the path of its job. */
+    private String slowMove(String vm) {
+        String job = "/jobs/"
+                + user.nodes()
+                        .client(user.at())
+                        .post("/vms/" + vm + "/migrate", Map.of("to", "node-3", "mibPerSecond", 1))
+                        .path("job")
+                        .asText();
+        LocalCluster.await(
+                "the move has made progress",
+                Operator.LIMIT_MS,
+                () -> user.get(job).at("/result/going/percent").asInt() > 0);
+        return job;
+    }
+
+    private void assertFails(String job, String cause) {
+        user.await(job, "state", "failed");
+        assertTrue(user.get(job).path("message").asText().contains(cause), user.get(job)::toString);
+        Member target = user.nodes().member("node-3");
+        LocalCluster.await(
+                "the target has no copy",
+                Operator.LIMIT_MS,
+                () -> Files.notExists(target.vmFolder("box"))
+                        && Files.notExists(target.data().resolve("volumes/data")));
+    }
+}

@@ -1,0 +1,11 @@
+/**
+ * Offline migration: moves stopped VMs and volumes from node to node, without a worker.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+@RunsIn(NODE)
+package dev.stardust.migration.offline;
+
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;

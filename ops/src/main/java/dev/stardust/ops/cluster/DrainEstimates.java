@@ -1,0 +1,114 @@
+package dev.stardust.ops.cluster;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.offline.OfflineMoves;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Moves;
+import dev.stardust.ops.resource.Moves.PlannedMove;
+import dev.stardust.ops.vm.MigrationService;
+import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Plans the drain of a host without starting it, and estimates the cost of each move. */
+public record DrainEstimates(Supplier<Member> node) {
+    private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(20);
+    private static final long BYTES_PER_SECOND = 1_000_000_000 / Byte.SIZE;
+
+    public CompletionStage<PlannedMove[]> plan(String name, boolean allowRestart) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            String host = picture.hostNamed(name);
+            picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
+            if (!picture.living().contains(host)) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot plan the drain of host " + name + ": it "
+                                + picture.stateOf(host).words() + ". Try again when it is back");
+            }
+            boolean allowed = allowRestart
+                    || picture.find(Kind.DRAINS, host)
+                            .map(DrainEntry::allowRestart)
+                            .isPresent();
+            DrainEntry drain = allowed ? new DrainEntry(null).allowingRestart() : new DrainEntry(null);
+            return member.hostDesk().look(host).thenCompose(views -> {
+                DrainPlan plan = new DrainPlan(picture, host, drain, views, System.currentTimeMillis());
+                return measure(member, picture, host, plan).thenApply(sizes -> describe(picture, plan, sizes));
+            });
+        });
+    }
+
+    private static CompletionStage<OfflineMoves.Sizes> measure(
+            Member member, Picture picture, String host, DrainPlan plan) {
+        List<String> vms = plan.vms().stream().map(DrainPlan.Step::vm).toList();
+        List<String> volumes = picture.volumes().keySet().stream()
+                .filter(volume -> OfflineMove.isOn(picture, volume, host))
+                .toList();
+        return member.hosts()
+                .<Migrations.Command, OfflineMoves.Sizes>ask(
+                        host,
+                        OfflineMoves.NAME,
+                        MEASURE_TIMEOUT,
+                        "measuring the host's disks",
+                        replyTo -> new OfflineMoves.Measure(vms, volumes, replyTo));
+    }
+
+    /** A shared volume counts for the first of its VMs. */
+    private static PlannedMove[] describe(Picture picture, DrainPlan plan, OfflineMoves.Sizes sizes) {
+        List<PlannedMove> moves = new ArrayList<>();
+        for (DrainPlan.Step step : plan.vms()) {
+            MovePlan move = plan.moveOf(step.vm()).orElse(null);
+            if (move == null) {
+                moves.add(describe(picture, "vm", step, null, List.of()));
+                continue;
+            }
+            List<Long> bytes = new ArrayList<>();
+            bytes.add(sizes.vms().get(step.vm()));
+            if (move.vms().get(0).equals(step.vm())) {
+                move.volumes().forEach(volume -> bytes.add(sizes.volumes().get(volume)));
+            }
+            if (move.method() == MovePlan.Method.LIVE) {
+                bytes.add((long) picture.vms().get(step.vm()).spec().memoryMib() << 20);
+            }
+            moves.add(describe(picture, "vm", step, MigrationService.methodOf(move, step.vm()), bytes));
+        }
+        for (DrainPlan.Step step : plan.volumes()) {
+            boolean queued = step.fate() == DrainPlan.Fate.QUEUED;
+            moves.add(describe(
+                    picture,
+                    "volume",
+                    step,
+                    queued ? Moves.OFFLINE : null,
+                    Collections.singletonList(sizes.volumes().get(step.vm()))));
+        }
+        return moves.toArray(PlannedMove[]::new);
+    }
+
+    /** @param parts the sizes to add up, of which unknown ones are null */
+    private static PlannedMove describe(
+            Picture picture, String type, DrainPlan.Step step, String method, List<Long> parts) {
+        Long bytes = method == null || parts.contains(null)
+                ? null
+                : (Long) parts.stream().mapToLong(Long::longValue).sum();
+        return new PlannedMove(
+                type,
+                step.vm(),
+                method,
+                picture.hostName(step.to()),
+                step.fate() == DrainPlan.Fate.MOVING ? "it is already moving" : step.why(),
+                bytes,
+                bytes == null ? null : (Long) ((bytes + BYTES_PER_SECOND - 1) / BYTES_PER_SECOND));
+    }
+}

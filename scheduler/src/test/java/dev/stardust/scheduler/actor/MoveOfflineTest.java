@@ -1,0 +1,195 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.placement.GuardPlan;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.ReasonCode;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The transactions of an offline move, in the orders in which its two hosts and other requests can apply them. */
+final class MoveOfflineTest {
+    private static final ResolvedSpec SPEC = new ResolvedSpec(
+                    "web",
+                    64,
+                    Cpus.ONE,
+                    Boot.TEST_GUEST,
+                    List.of(),
+                    List.of(),
+                    Extras.NONE,
+                    null,
+                    null,
+                    null,
+                    false,
+                    "")
+            .withVolumes(List.of(new VolumeMount("data", "/data", false, 64)));
+
+    private RegistryState state = RegistryState.EMPTY;
+    private long index;
+    private OfflineMove move;
+
+    private static Op host(String name) {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL));
+    }
+
+    private Picture now() {
+        return Picture.of(state);
+    }
+
+    private void apply(Change<?> change) {
+        index++;
+        state = state.apply(1, index, new Txn("txn-" + index, change.when(), change.then()))
+                .state();
+    }
+
+    private void write(Op... ops) {
+        apply(new Change<>(List.of(), List.of(ops), null));
+    }
+
+    private WishPlan plan(OfflineMove wanted) {
+        return new MoveOffline(wanted, Set.of(), Terms.USUAL, null).plan(now());
+    }
+
+    @BeforeEach
+    void reserve() {
+        write(
+                host("source"),
+                host("target"),
+                Kind.ALIVE.put("target", "boot"),
+                Kind.DRAINS.put("source", new DrainEntry(null)),
+                Kind.VMS.put("web", new VmEntry(SPEC, "", "", null, null)),
+                Kind.PLACEMENTS.put("web", new Placement("source", 1)),
+                Kind.GUARDS.put("web", new GuardEntry(new Placement("source", 1), false)),
+                Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
+                Kind.REPLICAS.put("data", ReplicaEntry.of("source", "00")));
+        move = OfflineMove.of(now(), List.of("web"), List.of("data"), "target", null);
+        apply(plan(move).change());
+    }
+
+    @Test
+    void theCommitMovesTheVmWithItsGuardVolumeAndReplica() {
+        assertTrue(now().isRelocating("web"));
+        apply(move.commit(now()));
+        assertEquals(new Placement("target", 2), now().placed("web"));
+        assertEquals(
+                new GuardEntry(new Placement("target", 2), false),
+                now().all(Kind.GUARDS).get("web"));
+        assertEquals("target", now().volumes().get("data").host());
+        assertEquals("target", now().all(Kind.REPLICAS).get("data").holder());
+        assertEquals(List.of(), move.release(now(), "too late").then());
+        assertEquals(List.of(), move.renew(now()).then());
+    }
+
+    @Test
+    void aReleaseDefeatsACommitThatWasDecidedBeforeIt() {
+        Change<Void> commit = move.commit(now());
+        apply(move.release(now(), "disk full"));
+        apply(commit);
+        assertFalse(move.hasArrived(now()));
+        assertEquals(
+                Optional.of("disk full"), now().all(Kind.DRAINS).get("source").failureOf("web"));
+    }
+
+    @Test
+    void theRestartOfEitherNodeCancelsTheMove() {
+        assertEquals(List.of(), OfflineMove.cancelAllOf(now(), "other").then());
+        assertEquals(
+                List.of(Kind.BOOKINGS.delete("web")),
+                OfflineMove.cancelAllOf(now(), "source").then());
+        apply(OfflineMove.cancelAllOf(now(), "target"));
+        assertEquals(List.of(), move.commit(now()).then());
+    }
+
+    @Test
+    void aVolumeThatAnotherVmHasTakenStays() {
+        write(Kind.VMS.put("db", new VmEntry(SPEC.toBuilder().name("db").build(), "", "", null, null)));
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, () -> move.commit(now())).code());
+    }
+
+    @Test
+    void aFailoverToTheTargetIsNoArrivalAndWaitsForThePartialCopyToGo() {
+        FailoverPlan.Step step = new FailoverPlan.Step(
+                "web", now().placed("web"), "target", now().vms().get("web"), "");
+        write(FailoverPlan.handOver(now(), step).toArray(Op[]::new));
+        assertFalse(move.hasArrived(now()));
+        assertEquals(List.of(), move.commit(now()).then());
+        VmView held = new VmView("web", "stopped", "", 2, 0, "", 0, "", null, null, false, 0, null, null, "migrating");
+        assertEquals(
+                List.of(),
+                GuardPlan.guards(now(), "target", Map.of("web", held)).then());
+    }
+
+    @Test
+    void aRestoredClusterStateFindsAVolumeThatMovedAfterTheBackup() {
+        VolumeEntry spare = new VolumeEntry("source", 64).withNewId();
+        write(Kind.VOLUMES.put("spare", spare), Kind.VOLUMES.put("namesake", spare), Kind.RECLAIMS.put("target", ""));
+        apply(Inventory.reclaim("target", Map.of(), Map.of("spare", spare.id(), "namesake", "0".repeat(32)), now()));
+        assertEquals("target", now().volumes().get("spare").host());
+        assertEquals("source", now().volumes().get("namesake").host());
+    }
+
+    @Test
+    void storedValuesKeepTheirFormat() {
+        assertEquals(
+                "{\"allowRestart\":true,\"mustRestart\":[\"web\"]}",
+                Kind.DRAINS.write(new DrainEntry(null).allowingRestart().restarting("web")));
+        assertEquals("moving/volume/data", Kind.BOOKINGS.key(MoveEntry.nameOfVolume("data")));
+        String cause = "{\"kind\":\"MOVE\",\"text\":\"\"}";
+        assertEquals(new StopCause(StopCause.Kind.MOVE, ""), Json.read(cause, StopCause.class));
+        String arrival =
+                "{\"attempt\":\"a\",\"bootId\":\"b\",\"suspended\":{\"state\":\"PAUSED\",\"reason\":\"\",\"reasonCode\":\"OTHER\"}}";
+        assertEquals(
+                arrival,
+                Json.write(
+                        new VmRecord.Arrival("a", "b", new VmRecord.Suspended(VmState.PAUSED, "", ReasonCode.OTHER))));
+    }
+
+    @Test
+    void aSecondMoveIsRefused() {
+        OfflineMove second = OfflineMove.of(now(), List.of("web"), List.of("data"), "target", null);
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, () -> plan(second)).code());
+    }
+}

@@ -1,0 +1,38 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Locale;
+
+/** An empty file in the directory of a volume, from which a restarted node learns that a move was interrupted. */
+enum MoveMark {
+    /** Two hosts may have the volume, and only its owner keeps it. */
+    MOVING,
+    /** The volume has not arrived completely. */
+    INCOMPLETE;
+
+    private Path in(Path directory) {
+        return directory.resolve(name().toLowerCase(Locale.ROOT));
+    }
+
+    boolean isSet(Path directory) {
+        return Files.exists(in(directory), LinkOption.NOFOLLOW_LINKS);
+    }
+
+    /** Does nothing if the volume has no directory yet. */
+    void set(Path directory) throws IOException {
+        if (Files.isDirectory(directory) && !isSet(directory)) {
+            Files.createFile(in(directory));
+            NativeFile.syncDirectory(directory);
+        }
+    }
+
+    void clear(Path directory) throws IOException {
+        if (Files.deleteIfExists(in(directory))) {
+            NativeFile.syncDirectory(directory);
+        }
+    }
+}

@@ -1,0 +1,269 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.libc.MappedMemory;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.HostVolumes;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads and writes the data that an offline move carries, in blocks of 4 KiB. A disk or volume consists of its original
+ * manifest, which the cluster has, and the blocks that were written since. Those blocks go from host to host, and never
+ * enter the chunk store. Methods block. Internal: not part of the supported API.
+ */
+public final class MovedData {
+    private static final Logger LOG = LoggerFactory.getLogger(MovedData.class);
+    private static final int BLOCK_BYTES = DeltaVolume.BLOCK_BYTES;
+
+    /** What a {@link Part} is. */
+    public enum Type {
+        DISK,
+        VOLUME,
+        FILE
+    }
+
+    /**
+     * One disk, volume or file.
+     *
+     * @param owner the name of the VM or the volume
+     * @param item the number of the disk, or the key of the file in {@link VmHook#storedFiles}
+     * @param origin the original manifest; empty for a file
+     * @param blocks the number of blocks to send
+     */
+    public record Part(Type type, String owner, String item, String origin, long sizeBytes, long blocks) {}
+
+    /** Receives the blocks of a part, in ascending order. */
+    public interface BlockSink {
+        void accept(long block, long address) throws IOException;
+    }
+
+    /** Writes the blocks of a part. Closing it makes them durable. */
+    public interface Writer extends BlockSink, Closeable {}
+
+    private final HostServices host;
+    private final ChunkTier chunks;
+
+    public MovedData(LocalVmHost host, ChunkTier chunks) {
+        this.host = host.services();
+        this.chunks = chunks;
+    }
+
+    /** Lists the parts that exist on this host. The numbers of blocks are estimates while a guest is running. */
+    public List<Part> list(Collection<String> vms, List<String> volumes) throws IOException {
+        List<Part> parts = new ArrayList<>();
+        for (String vm : vms) {
+            ResolvedSpec spec =
+                    host.records.spec(vm).orElseThrow(() -> new IOException("this host has no record of VM " + vm));
+            for (int i = 0; i < spec.disks().size() && Files.isDirectory(host.directory(vm)); i++) {
+                DiskLayers layers = HostDisks.layers(host.directory(vm), i);
+                if (!spec.disks().get(i).readOnly() && Files.exists(layers.delta())) {
+                    parts.add(describe(Type.DISK, vm, Integer.toString(i), layers));
+                }
+            }
+            for (Map.Entry<String, Path> file : files(vm).entrySet()) {
+                if (Files.isRegularFile(file.getValue(), LinkOption.NOFOLLOW_LINKS)) {
+                    long size = Files.size(file.getValue());
+                    parts.add(new Part(Type.FILE, vm, file.getKey(), "", size, blocksOf(size)));
+                }
+            }
+        }
+        for (String volume : volumes) {
+            if (Files.exists(host.disks.volumes().folder(volume))) {
+                parts.add(describe(Type.VOLUME, volume, "", host.disks.volumes().layers(volume)));
+            }
+        }
+        return parts;
+    }
+
+    private static long blocksOf(long bytes) {
+        return (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
+    }
+
+    private Map<String, Path> files(String vm) {
+        Map<String, Path> files = new TreeMap<>();
+        host.hooks.storedFiles(vm, files);
+        return files;
+    }
+
+    private Path file(Part part) throws IOException {
+        return Optional.ofNullable(files(part.owner()).get(part.item()))
+                .orElseThrow(() -> new IOException("this host does not know the file '" + part.item() + "' of VM "
+                        + part.owner() + ": upgrade its node"));
+    }
+
+    private Part describe(Type type, String owner, String item, DiskLayers layers) throws IOException {
+        try (MachineDisk disk = open(layers, MachineDisk.Use.FROZEN)) {
+            String origin = SharedMaps.rootOf(layers.extents()).hex();
+            return new Part(
+                    type, owner, item, origin, disk.sizeBytes(), written(disk).cardinality());
+        }
+    }
+
+    private static DirtyBitmap written(MachineDisk disk) {
+        DirtyBitmap blocks = new DirtyBitmap(blocksOf(disk.sizeBytes()));
+        disk.forEachWritten(blocks::set);
+        return blocks;
+    }
+
+    private MachineDisk open(DiskLayers layers, MachineDisk.Use use) throws IOException {
+        return MachineDisk.open(layers, MachineDisk.Ground.of(chunks), use);
+    }
+
+    private DiskLayers layers(Part part) throws IOException {
+        return part.type() == Type.VOLUME
+                ? host.disks.volumes().layers(part.owner())
+                : HostDisks.layers(host.directory(part.owner()), Integer.parseInt(part.item()));
+    }
+
+    /** Reads the blocks of a part that nothing writes to. */
+    public void read(Part part, BlockSink sink) throws IOException {
+        try (MappedMemory block = MappedMemory.anonymous(BLOCK_BYTES)) {
+            if (part.type() == Type.FILE) {
+                readFile(part, block.address(), sink);
+                return;
+            }
+            try (MachineDisk disk = open(layers(part), MachineDisk.Use.READ)) {
+                DirtyBitmap written = written(disk);
+                for (long b = written.nextSet(0); b >= 0; b = written.nextSet(b + 1)) {
+                    disk.awaitBlock(b, block.address());
+                    sink.accept(b, block.address());
+                }
+            }
+        }
+    }
+
+    private void readFile(Part part, long address, BlockSink sink) throws IOException {
+        try (NativeFile file = NativeFile.openRead(file(part))) {
+            for (long b = 0; b < part.blocks(); b++) {
+                NativeBuffer.zero(address, BLOCK_BYTES);
+                file.read(b * BLOCK_BYTES, address, lengthOf(part, b));
+                sink.accept(b, address);
+            }
+        }
+    }
+
+    private static int lengthOf(Part part, long block) throws IOException {
+        if (block >= blocksOf(part.sizeBytes())) {
+            throw new IOException("block " + block + " is beyond the end of the data of " + part.owner());
+        }
+        return (int) Math.min(BLOCK_BYTES, part.sizeBytes() - block * BLOCK_BYTES);
+    }
+
+    /** Creates a part with its original content. */
+    public Writer create(Part part) throws IOException {
+        if (part.type() == Type.FILE) {
+            return createFile(part);
+        }
+        ChunkId origin = ChunkId.ofHex(part.origin());
+        if (part.type() == Type.VOLUME) {
+            host.disks.volumes().recreate(part.owner(), origin, part.sizeBytes());
+            MoveMark.INCOMPLETE.set(host.disks.volumes().folder(part.owner()));
+        } else {
+            host.disks.create(
+                    DurableFolder.create(host.directory(part.owner())), Integer.parseInt(part.item()), origin);
+        }
+        MachineDisk disk = open(layers(part), MachineDisk.Use.WRITE);
+        return new Writer() {
+            @Override
+            public void accept(long block, long address) throws IOException {
+                lengthOf(part, block);
+                disk.writeBlock(block, address);
+            }
+
+            @Override
+            public void close() throws IOException {
+                disk.close();
+            }
+        };
+    }
+
+    private Writer createFile(Part part) throws IOException {
+        Path path = file(part);
+        DurableFolder.create(path.getParent());
+        NativeFile file = NativeFile.create(path);
+        return new Writer() {
+            @Override
+            public void accept(long block, long address) throws IOException {
+                file.write(block * BLOCK_BYTES, address, lengthOf(part, block));
+            }
+
+            @Override
+            public void close() throws IOException {
+                try (file) {
+                    file.sync();
+                }
+                NativeFile.syncDirectory(path.getParent());
+            }
+        };
+    }
+
+    /** Fetches the chunks of a part's original content that this host lacks, from any host that has them. */
+    public void fetchOrigin(Part part) throws IOException {
+        if (part.type() != Type.FILE && !ChunkId.ofHex(part.origin()).isZero()) {
+            ManifestFiles.fetch(chunks, ChunkId.ofHex(part.origin()));
+        }
+    }
+
+    /**
+     * Deletes the copies of volumes that an interrupted move has left on the host that does not own them. Does not block,
+     * and logs a failure.
+     */
+    public CompletionStage<Void> removeLeftovers(Picture picture, String self) {
+        return host.blocking.run(() -> removeLeftoverVolumes(picture, self)).exceptionally(failure -> {
+            LOG.warn("cannot clean up after an interrupted move of a volume: {}", Causes.text(failure));
+            return null;
+        });
+    }
+
+    private void removeLeftoverVolumes(Picture picture, String self) throws IOException {
+        HostVolumes volumes = host.disks.volumes();
+        for (String volume : volumes.names()) {
+            Path directory = volumes.folder(volume);
+            boolean stays = OfflineMove.isOn(picture, volume, self)
+                    || OfflineMove.hasFailedOver(picture, self, picture.usersOf(volume));
+            if (MoveMark.INCOMPLETE.isSet(directory) || (MoveMark.MOVING.isSet(directory) && !stays)) {
+                volumes.delete(volume);
+            } else {
+                MoveMark.MOVING.clear(directory);
+            }
+        }
+    }
+
+    /** Returns the names and ids of this host's complete volumes. Does not block. */
+    public CompletionStage<Map<String, String>> volumeIds() {
+        return host.blocking.get(() -> {
+            Map<String, String> ids = host.disks.volumes().ids();
+            ids.keySet()
+                    .removeIf(volume ->
+                            MoveMark.INCOMPLETE.isSet(host.disks.volumes().folder(volume)));
+            return ids;
+        });
+    }
+}

@@ -1,0 +1,197 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * A move of stopped VMs with their volumes, or of one unused volume, and its transactions. The move's reservations
+ * decide its outcome: it can commit only while it has all of them. Either host learns the outcome by releasing them and
+ * then reading the cluster state. Internal: not part of the supported API.
+ *
+ * @param vms the placement epoch of each VM on the source
+ * @param why a phrase such as "because node-1 is drained"; null if a user requested the move
+ */
+public record OfflineMove(
+        String id, String source, String target, Map<String, Long> vms, List<String> volumes, String why) {
+    public OfflineMove {
+        vms = Collections.unmodifiableMap(new TreeMap<>(vms));
+        volumes = List.copyOf(volumes);
+    }
+
+    /** Creates a move of these VMs and volumes, which are on one host. */
+    public static OfflineMove of(Picture picture, List<String> vms, List<String> volumes, String target, String why) {
+        String source = vms.isEmpty()
+                ? picture.require(Kind.VOLUMES, "volume", volumes.get(0)).host()
+                : picture.placed(vms.get(0)).host();
+        Map<String, Long> epochs = new TreeMap<>();
+        vms.forEach(vm -> epochs.put(vm, picture.placed(vm).epoch()));
+        return new OfflineMove(MoveEntry.RELOCATION + UUID.randomUUID(), source, target, epochs, volumes, why);
+    }
+
+    /** Returns the names of the reservations. */
+    public List<String> names() {
+        return vms.isEmpty() ? volumes.stream().map(MoveEntry::nameOfVolume).toList() : List.copyOf(vms.keySet());
+    }
+
+    private MoveEntry reservation() {
+        return new MoveEntry(id, target, null);
+    }
+
+    private List<String> reserved(Picture picture) {
+        return names().stream()
+                .filter(name -> picture.find(Kind.BOOKINGS, name).equals(Optional.of(reservation())))
+                .toList();
+    }
+
+    public boolean isReserved(Picture picture) {
+        return reserved(picture).equals(names());
+    }
+
+    /** Whether this move has put the VMs, or the volume, on the target. A failover to the same host does not count. */
+    public boolean hasArrived(Picture picture) {
+        if (hasFailedOver(picture, source, vms.keySet())) {
+            return false;
+        }
+        return vms.isEmpty()
+                ? isOn(picture, volumes.get(0), target)
+                : vms.entrySet().stream().anyMatch(vm -> picture.isAt(vm.getKey(), target, vm.getValue() + 1));
+    }
+
+    /** Whether one of these VMs has failed over from a host, which must still save its disks and volumes as a snapshot. */
+    public static boolean hasFailedOver(Picture picture, String host, Collection<String> vms) {
+        return vms.stream()
+                .anyMatch(vm -> picture.find(Kind.LEFT_BEHIND, host + "/" + vm).isPresent());
+    }
+
+    /** Whether a host has a volume. */
+    public static boolean isOn(Picture picture, String volume, String host) {
+        return picture.find(Kind.VOLUMES, volume)
+                .filter(entry -> entry.host().equals(host))
+                .isPresent();
+    }
+
+    /** Fails with CONFLICT unless everything is on the source, and no other VM uses the volumes. */
+    public void requireUnchanged(Picture picture) {
+        vms.forEach((vm, epoch) -> {
+            if (!picture.isAt(vm, source, epoch)) {
+                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " has moved, or was removed");
+            }
+            picture.vms().get(vm).spec().extras().volumes().stream()
+                    .filter(mount -> !volumes.contains(mount.name()))
+                    .findFirst()
+                    .ifPresent(mount -> {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "volume " + mount.name() + " was just attached to VM " + vm + ": try again");
+                    });
+        });
+        for (String volume : volumes) {
+            if (!isOn(picture, volume, source)) {
+                throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " has moved, or was removed");
+            }
+            if (!vms.keySet().containsAll(picture.usersOf(volume))) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "volume " + volume + " was just attached to another VM: try again");
+            }
+        }
+    }
+
+    private List<Compare> unchanged(Picture picture) {
+        List<Compare> when = new ArrayList<>();
+        names().forEach(name -> when.add(picture.unchanged(Kind.BOOKINGS, name)));
+        for (String vm : vms.keySet()) {
+            Stream.of(Kind.PLACEMENTS, Kind.VMS, Kind.GUARDS).forEach(kind -> when.add(picture.unchanged(kind, vm)));
+        }
+        for (String volume : volumes) {
+            Stream.of(Kind.VOLUMES, Kind.REPLICAS).forEach(kind -> when.add(picture.unchanged(kind, volume)));
+        }
+        return when;
+    }
+
+    /** Returns the transaction that creates the reservations, or renews them. */
+    public Change<Void> reserve(Picture picture) {
+        return new Change<>(
+                unchanged(picture),
+                names().stream()
+                        .flatMap(name -> reservation().reserve(name).stream())
+                        .toList(),
+                null);
+    }
+
+    /** Returns the transaction that renews the reservations, unless one is gone. */
+    public Change<Void> renew(Picture picture) {
+        return isReserved(picture) ? reserve(picture) : new Change<>(List.of(), List.of(), null);
+    }
+
+    /** Returns the transaction that ends the move. Unless {@code failure} is empty, a drain of the source reports it. */
+    public Change<Void> release(Picture picture, String failure) {
+        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.DRAINS, source)));
+        List<Op> then = new ArrayList<>();
+        for (String name : reserved(picture)) {
+            when.add(picture.unchanged(Kind.BOOKINGS, name));
+            then.add(Kind.BOOKINGS.delete(name));
+        }
+        if (!failure.isEmpty() && isReserved(picture)) {
+            then.addAll(DrainEntry.recordFailure(picture, source, names(), failure));
+        }
+        return new Change<>(when, then, null);
+    }
+
+    /** Returns the transaction that assigns everything to the target. It writes nothing without the reservations. */
+    public Change<Void> commit(Picture picture) {
+        if (!isReserved(picture)) {
+            return new Change<>(List.of(), List.of(), null);
+        }
+        requireUnchanged(picture);
+        List<Op> then = new ArrayList<>();
+        names().forEach(name -> then.add(Kind.BOOKINGS.delete(name)));
+        String how = "it was moved with its disks from " + picture.hostName(source) + ", "
+                + (why == null ? "at a user's request" : why);
+        vms.forEach((vm, epoch) -> {
+            Placement next = new Placement(target, epoch + 1);
+            then.add(Kind.PLACEMENTS.put(vm, next));
+            then.add(Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), how)));
+            if (picture.find(Kind.GUARDS, vm).isPresent()) {
+                then.add(Kind.GUARDS.put(vm, new GuardEntry(next, false)));
+            }
+        });
+        for (String volume : volumes) {
+            then.add(Kind.VOLUMES.put(volume, picture.volumes().get(volume).movedTo(target)));
+            picture.find(Kind.REPLICAS, volume)
+                    .filter(replica -> replica.holder().equals(source))
+                    .ifPresent(replica -> then.add(Kind.REPLICAS.put(volume, replica.heldBy(target))));
+        }
+        return new Change<>(unchanged(picture), then, null);
+    }
+
+    /**
+     * Returns the transaction that cancels the offline moves from and to a host. A starting node commits it before it
+     * decides which files to keep, because the other host could otherwise still commit a move.
+     */
+    public static Change<Void> cancelAllOf(Picture picture, String host) {
+        List<String> here = MoveEntry.namesOn(picture, host);
+        List<String> names = picture.all(Kind.BOOKINGS).entrySet().stream()
+                .filter(booking -> picture.isRelocating(booking.getKey())
+                        && (booking.getValue().target().equals(host) || here.contains(booking.getKey())))
+                .map(Map.Entry::getKey)
+                .toList();
+        return new Change<>(
+                names.stream()
+                        .map(name -> picture.unchanged(Kind.BOOKINGS, name))
+                        .toList(),
+                names.stream().map(Kind.BOOKINGS::delete).toList(),
+                null);
+    }
+}
