@@ -10,6 +10,7 @@ import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
@@ -88,6 +89,7 @@ public final class RequestDescriptions {
             Map.entry(Volumes.EXPORT, "export volume %s"),
             Map.entry(Volumes.CLONE, "clone volume %s"),
             Map.entry(Volumes.IMPORT, "import volume %s"),
+            Map.entry(Moves.VOLUME, "move volume %s"),
             Map.entry(Volumes.RESET, "reset volume %s"),
             Map.entry(Volumes.RESIZE, "resize volume %s"));
 

@@ -29,7 +29,7 @@ class ApiDescriptionTest {
         JsonNode api = describeAll();
         JsonNode schemas = api.at("/components/schemas");
         assertEquals("vm", api.at("/paths/~1vms~1{vm}/get/parameters/0/name").asText());
-        assertEquals("to", schemas.at("/VmsMigrate/required/0").asText());
+        assertEquals("target", schemas.at("/VmsBalloon/required/0").asText());
         assertTrue(schemas.at("/VmsDetails/properties").has("kernel"), "what is in one object is described so");
         assertTrue(schemas.at("/ImagesKernel/properties").has("default"));
         for (JsonNode reference : api.findValues("$ref")) {
@@ -90,13 +90,13 @@ class ApiDescriptionTest {
             delimiter = '|',
             textBlock =
                     """
-                    {}                   | lacks the required field 'to'
-                    {"to": ""}           | lacks the required field 'to'
-                    {"to": 5}            | field 'to' must be a string
-                    {"to": ["a"]}        | field 'to' must be a string
+                    {}                   | lacks the required field 'target'
+                    {"target": ""}       | lacks the required field 'target'
+                    {"target": 5}        | field 'target' must be a string
+                    {"target": ["a"]}    | field 'target' must be a string
                     []                   | body must be a JSON object
                     null                 | is null
-                    {"to": "a            | not valid JSON
+                    {"target": "a        | not valid JSON
                     """)
     void anInvalidRequestNamesTheField(String body, String reason) {
         ClusterException refused = assertThrows(ClusterException.class, () -> read(body));
@@ -106,10 +106,10 @@ class ApiDescriptionTest {
 
     @Test
     void ignoresAFieldOfANewerVersion() {
-        assertDoesNotThrow(() -> read("{\"to\": \"a\", \"newer\": 1}"));
+        assertDoesNotThrow(() -> read("{\"target\": \"a\", \"newer\": 1}"));
     }
 
-    private static Vms.Migrate read(String body) {
-        return Requests.read(body, Vms.Migrate.class, new UnknownInput(Vms.MIGRATE, Map.of()));
+    private static Vms.Balloon read(String body) {
+        return Requests.read(body, Vms.Balloon.class, new UnknownInput(Vms.BALLOON, Map.of()));
     }
 }
