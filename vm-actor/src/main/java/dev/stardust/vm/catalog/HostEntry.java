@@ -77,8 +77,11 @@ public record HostEntry(
     /** Adds the moves of stopped, paused and sleeping VMs and of unused volumes. */
     public static final int OFFLINE_MOVE_LEVEL = 10;
 
+    /** Adds post-copy, and live migrations with shared volumes and open guest sessions. */
+    public static final int LIVE_MOVE_LEVEL = 11;
+
     /** The feature level of this version. */
-    public static final int LEVEL = OFFLINE_MOVE_LEVEL;
+    public static final int LEVEL = LIVE_MOVE_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
