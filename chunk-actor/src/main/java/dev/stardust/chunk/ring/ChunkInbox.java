@@ -71,6 +71,11 @@ final class ChunkInbox implements AutoCloseable {
         awaited.remove(new Key(peer, requestId));
     }
 
+    /** Returns the number of open streams. */
+    int streams() {
+        return incoming.size();
+    }
+
     /** Returns the number of pending requests. */
     int requests() {
         return awaited.size();
@@ -108,7 +113,12 @@ final class ChunkInbox implements AutoCloseable {
 
     private int poll(Incoming stream) {
         try {
-            return stream.receiver.poll(stream, FRAGMENTS);
+            int fragments = stream.receiver.poll(stream, FRAGMENTS);
+            if (stream.receiver.ended()) {
+                incoming.remove(stream.peer, stream);
+                stream.receiver.close();
+            }
+            return fragments;
         } catch (StreamException e) {
             if (incoming.remove(stream.peer, stream)) {
                 LOG.info("chunk stream from host {} ended: {}", stream.peer, e.getMessage());

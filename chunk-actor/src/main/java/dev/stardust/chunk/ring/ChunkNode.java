@@ -52,6 +52,7 @@ public final class ChunkNode implements AutoCloseable {
     /** A chunk may be evicted between its fetch and its use. */
     static final RetryPolicy READS = RetryPolicy.IMMEDIATE.attempts(4);
 
+    private static final long IDLE_STREAM_MS = 60_000;
     private static final int BLOCKING_THREADS = 4;
     private static final long SUSPECT_NS = TimeUnit.SECONDS.toNanos(10);
 
@@ -89,7 +90,11 @@ public final class ChunkNode implements AutoCloseable {
 
         this.inbox = new ChunkInbox(transport);
         this.client = new ChunkClient(
-                host, peers, inbox, handshake -> new ChunkOutbox(transport, handshake, timeoutMs), timeoutMs);
+                host,
+                peers,
+                inbox,
+                handshake -> new ChunkOutbox(transport, handshake, timeoutMs, IDLE_STREAM_MS),
+                timeoutMs);
     }
 
     /** Sets the source of the hosts whose disks are full. They receive chunks only if too few other hosts are alive. */

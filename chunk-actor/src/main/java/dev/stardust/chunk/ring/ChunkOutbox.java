@@ -15,12 +15,15 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sends chunks to other hosts, with one long-lived stream and one lane per host. The lane blocks while the receiver is
- * slow. A broken stream is reopened.
+ * slow. A broken stream is reopened. An idle stream is closed, which frees its buffers on both hosts.
  */
 final class ChunkOutbox implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ChunkOutbox.class);
     private static final int QUEUED_REQUESTS = 64;
 
     private static final long STOP_MS = 5_000;
@@ -28,14 +31,20 @@ final class ChunkOutbox implements AutoCloseable {
     private final StreamTransport transport;
     private final Function<String, CompletableFuture<StreamSession>> handshake;
     private final long timeoutMs;
+    private final long idleMs;
     private final Map<String, Route> routes = new ConcurrentHashMap<>();
 
     /**
      * @param handshake asks a host to open the receiving end of a stream
      * @param timeoutMs how long a receiver may accept no data before a send fails
+     * @param idleMs an unused stream is closed after one to two times this time
      */
     ChunkOutbox(
-            StreamTransport transport, Function<String, CompletableFuture<StreamSession>> handshake, long timeoutMs) {
+            StreamTransport transport,
+            Function<String, CompletableFuture<StreamSession>> handshake,
+            long timeoutMs,
+            long idleMs) {
+        this.idleMs = idleMs;
         this.transport = transport;
         this.handshake = handshake;
         this.timeoutMs = timeoutMs;
@@ -73,13 +82,29 @@ final class ChunkOutbox implements AutoCloseable {
         private final Lane lane;
         private final ChunkFrame frame = new ChunkFrame();
         private StreamSender sender;
+        private boolean used;
 
         Route(String peer) {
             this.peer = peer;
             this.lane = Background.shared().lane("chunk-out-" + peer, 1, QUEUED_REQUESTS);
+            lane.every(idleMs, "closing an idle chunk stream", this::closeIfIdle);
+        }
+
+        private void closeIfIdle() {
+            if (sender != null && !used) {
+                try {
+                    // Without the end, the receiver would fail the requests that it has started since.
+                    sender.finish(timeoutMs);
+                } catch (StreamException e) {
+                    LOG.debug("the idle chunk stream to host {} was already broken: {}", peer, e.getMessage());
+                }
+                drop();
+            }
+            used = false;
         }
 
         void send(long requestId, List<StoredChunk> chunks) {
+            used = true;
             boolean reused = sender != null;
             try {
                 sendAll(requestId, chunks);

@@ -108,7 +108,7 @@ final class TestHost implements AutoCloseable {
         }
     }
 
-    private static int freeUdpPort() throws IOException {
+    static int freeUdpPort() throws IOException {
         try (DatagramChannel probe =
                 DatagramChannel.open().bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))) {
             return ((InetSocketAddress) probe.getLocalAddress()).getPort();

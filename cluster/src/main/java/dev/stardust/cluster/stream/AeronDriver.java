@@ -1,8 +1,13 @@
 package dev.stardust.cluster.stream;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.stream.StreamException.Reason;
+import io.aeron.CommonContext;
 import io.aeron.driver.MediaDriver;
+import io.aeron.driver.StaticDelayGenerator;
 import io.aeron.driver.ThreadingMode;
+import io.aeron.driver.media.UdpChannel;
 import io.aeron.driver.reports.LossReportUtil;
 import io.aeron.exceptions.AeronEvent;
 import java.io.IOException;
@@ -12,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,17 +35,37 @@ public final class AeronDriver implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(AeronDriver.class);
 
-    private static final int TERM_BYTES = 1 << 20;
+    /** The default, for loopback and for workers that are too old to choose a size. */
+    static final int TERM_BYTES = 1 << 20;
+
+    /** With less free disk space, new streams get the default term buffers. */
+    private static final long LARGE_BUFFERS_FREE_BYTES = 1L << 30;
+
+    private static final long SPACE_CHECK_MS = 5_000;
+
+    /** How often the gaps of a stream are checked for due NAKs. Aeron's default of 0.1 ms keeps the driver spinning. */
+    private static final long NAK_CHECK_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
     private static final int WANTED_SOCKET_BYTES = 2 << 20;
 
     private final MediaDriver driver;
     private final Path folder;
     private final DriverIdleStrategy idle;
 
-    private AeronDriver(MediaDriver driver, Path folder, DriverIdleStrategy idle) {
+    private final SharedLimits limits;
+    private final Lane clock = Background.shared().lane("stream-space");
+
+    private AeronDriver(MediaDriver driver, Path folder, DriverIdleStrategy idle, SharedLimits limits) {
+        this.limits = limits;
         this.idle = idle;
         this.driver = driver;
         this.folder = folder;
+        checkSpace();
+        clock.every(SPACE_CHECK_MS, "checking the free space for streams", this::checkSpace);
+    }
+
+    private void checkSpace() {
+        limits.allowLargeBuffers(folder.toFile().getUsableSpace() >= LARGE_BUFFERS_FREE_BYTES);
     }
 
     /** Starts a driver for loopback traffic only. */
@@ -63,6 +89,9 @@ public final class AeronDriver implements AutoCloseable {
             int receiveBytes = receiveBufferBytes();
             HelperIdleStrategy helper = new HelperIdleStrategy();
             DriverIdleStrategy idle = new DriverIdleStrategy(2, helper::wake);
+            // The launch empties the directory, so the file is created afterwards.
+            AtomicReference<SharedLimits> limits = new AtomicReference<>();
+            IncomingFlows flows = new IncomingFlows();
             MediaDriver driver = MediaDriver.launch(new MediaDriver.Context()
                     .aeronDirectoryName(folder.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
@@ -77,7 +106,11 @@ public final class AeronDriver implements AutoCloseable {
                     .sendChannelEndpointSupplier(
                             (channel, status, context) -> new BatchingSender(channel, status, context, options))
                     .receiveChannelEndpointSupplier((channel, dispatcher, status, context) ->
-                            new CoalescingReceiver(channel, dispatcher, status, context, options))
+                            new CoalescingReceiver(channel, dispatcher, status, context, options, flows))
+                    .congestControlSupplier(flows)
+                    .unicastFlowControlSupplier((channel, streamId, registrationId) ->
+                            new OutgoingFlow(nearby -> recordNearby(limits.get(), channel, nearby)))
+                    .unicastFeedbackDelayGenerator(new StaticDelayGenerator(0, NAK_CHECK_NS))
                     .socketRcvbufLength(receiveBytes)
                     .socketSndbufLength(sendBufferBytes())
                     .initialWindowLength(Math.min(receiveBytes / 2, TERM_BYTES / 2))
@@ -85,22 +118,30 @@ public final class AeronDriver implements AutoCloseable {
                     .clientLivenessTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS))
                     .publicationUnblockTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS + 5_000))
                     .errorHandler(AeronDriver::log));
-            fillLossReport(driver);
-            return new AeronDriver(driver, folder, idle);
+            try {
+                fillLossReport(driver);
+                limits.set(SharedLimits.create(folder));
+                return new AeronDriver(driver, folder, idle, limits.get());
+            } catch (IOException e) {
+                driver.close();
+                throw e;
+            }
         } catch (IOException | RuntimeException e) {
             throw new StreamException(Reason.DRIVER, "cannot start the Aeron media driver in " + folder, e);
+        }
+    }
+
+    private static void recordNearby(SharedLimits limits, UdpChannel channel, boolean nearby) {
+        String endpoint = channel.channelUri().get(CommonContext.ENDPOINT_PARAM_NAME);
+        if (limits != null && endpoint != null) {
+            limits.setNearby(endpoint, nearby);
         }
     }
 
     /** Aeron creates this file sparse, and writing to it on a full disk would crash the driver. */
     private static void fillLossReport(MediaDriver driver) throws IOException {
         Path report = Path.of(driver.aeronDirectoryName(), LossReportUtil.LOSS_REPORT_FILE_NAME);
-        try {
-            Files.write(report, new byte[driver.context().lossReportBufferLength()], StandardOpenOption.WRITE);
-        } catch (IOException e) {
-            driver.close();
-            throw e;
-        }
+        Files.write(report, new byte[driver.context().lossReportBufferLength()], StandardOpenOption.WRITE);
     }
 
     /** An AeronEvent is normal when streams and clients go away, and their owners report that. */
@@ -124,6 +165,7 @@ public final class AeronDriver implements AutoCloseable {
 
     @Override
     public void close() {
+        clock.shutdownNow();
         driver.close();
     }
 

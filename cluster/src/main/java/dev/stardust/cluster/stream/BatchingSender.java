@@ -9,6 +9,7 @@ import io.aeron.protocol.SetupFlyweight;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.net.PortUnreachableException;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import org.agrona.concurrent.status.AtomicCounter;
 import org.slf4j.Logger;
@@ -21,6 +22,12 @@ import org.slf4j.LoggerFactory;
 final class BatchingSender extends SendChannelEndpoint {
 
     private static final Logger LOG = LoggerFactory.getLogger(BatchingSender.class);
+
+    /**
+     * DSCP AF11, for bulk data. Linux's priority queues, and switches that honour it, send other packets first, such as
+     * lease renewals.
+     */
+    private static final int BULK_TRAFFIC_CLASS = 0x28;
 
     private final SocketOptions options;
     private final int datagramBytes;
@@ -41,6 +48,11 @@ final class BatchingSender extends SendChannelEndpoint {
         super.openDatagramChannel(status);
         offload = new UdpOffload(options, sendDatagramChannel);
         cuts = offload.segmentAt(datagramBytes);
+        try {
+            sendDatagramChannel.setOption(StandardSocketOptions.IP_TOS, BULK_TRAFFIC_CLASS);
+        } catch (IOException e) {
+            LOG.info("streams to {} are not marked as bulk traffic: {}", connectAddress, e.getMessage());
+        }
     }
 
     /**

@@ -59,6 +59,17 @@ final class Datagrams {
         return end;
     }
 
+    /** Returns the length that a packet's frames have in the stream, where padding counts in full. */
+    static int streamBytes(ByteBuffer frames, int length) {
+        int last = 0;
+        for (int at = 0; length - at >= HEADER_BYTES; at += onWire(frames, at, length)) {
+            last = at;
+        }
+        return type(frames, last) == HeaderFlyweight.HDR_TYPE_PAD
+                ? last + BitUtil.align(number(frames, last), FrameDescriptor.FRAME_ALIGNMENT)
+                : length;
+    }
+
     private static boolean follows(ByteBuffer frames, int last, int next) {
         return next - last >= HEADER_BYTES
                 && type(frames, last) == HeaderFlyweight.HDR_TYPE_DATA

@@ -12,6 +12,7 @@ import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.IdleStrategy;
 import org.agrona.concurrent.UnsafeBuffer;
+import org.agrona.concurrent.status.CountersReader;
 
 /**
  * The sending end of a bulk data stream. Not thread-safe.
@@ -20,7 +21,15 @@ import org.agrona.concurrent.UnsafeBuffer;
  * datagrams. Larger frames are assembled in the sender's buffer and fragmented by Aeron. Sending allocates nothing.
  */
 public final class StreamSender implements AutoCloseable {
+    /** Every receiver reports its position after it has consumed this many bytes: a quarter of the fixed window. */
+    static final int REPORTED_BYTES = AeronDriver.TERM_BYTES / 8;
+
+    /** The limit of the default term buffers, so that a frame that fits one stream fits all. */
+    private static final int MAX_FRAME_BYTES = AeronDriver.TERM_BYTES / 8;
+
     private final StreamSession session;
+    private final CountersReader counters;
+    private final int consumedCounter;
     private final ExclusivePublication publication;
     private final FrameFlyweight frame = new FrameFlyweight();
     private final BufferClaim claim = new BufferClaim();
@@ -35,7 +44,10 @@ public final class StreamSender implements AutoCloseable {
     private boolean connectedOnce;
     private boolean finished;
 
-    StreamSender(StreamSession session, ExclusivePublication publication) {
+    StreamSender(StreamSession session, ExclusivePublication publication, CountersReader counters) {
+        this.counters = counters;
+        consumedCounter =
+                counters.findByTypeIdAndRegistrationId(OutgoingFlow.CONSUMED_COUNTER, publication.registrationId());
         this.session = session;
         this.publication = publication;
         sealed = PayloadCipher.of(session);
@@ -48,7 +60,7 @@ public final class StreamSender implements AutoCloseable {
 
     /** Largest payload of one frame. */
     public int maxPayloadBytes() {
-        return publication.maxMessageLength() - FrameFlyweight.HEADER_LENGTH - extraBytes;
+        return MAX_FRAME_BYTES - FrameFlyweight.HEADER_LENGTH - extraBytes;
     }
 
     /** Whether the receiver is currently connected. */
@@ -126,14 +138,33 @@ public final class StreamSender implements AutoCloseable {
     }
 
     /**
-     * Whether the receiver has processed all frames before the mark. Poll until it has. Flow control is a stream's only
-     * feedback, so this sends more padding than both ends can buffer. Only the headers of padding cross the network.
+     * Whether the receiver has processed all frames before the mark. Poll until it has. This sends enough padding to
+     * make the receiver report its position. Only the headers of padding cross the network.
      */
     public boolean isTaken(long mark) {
-        int most = publication.maxMessageLength();
-        // Each end buffers half a term, and may exceed that by one message.
-        while (publication.position() - mark < publication.termBufferLength() + 3L * most) {
-            if (!accepted(publication.appendPadding(most - FrameDescriptor.FRAME_ALIGNMENT))) {
+        if (consumedCounter == CountersReader.NULL_COUNTER_ID) {
+            // An older driver does not publish the position, so exceed what both ends can buffer: half a term each,
+            // and possibly one more message.
+            return pad(mark + publication.termBufferLength() + 3L * MAX_FRAME_BYTES);
+        }
+        pad(mark + REPORTED_BYTES);
+        // The counters of a closed publication may be unmapped.
+        if (publication.isClosed()) {
+            throw closed();
+        }
+        if (counters.getCounterValue(consumedCounter) >= mark) {
+            return true;
+        }
+        if (connectedOnce && !publication.isConnected()) {
+            throw receiverGone();
+        }
+        return false;
+    }
+
+    /** Appends padding up to a position, and returns whether it was reached. */
+    private boolean pad(long position) {
+        while (publication.position() < position) {
+            if (!accepted(publication.appendPadding(MAX_FRAME_BYTES - FrameDescriptor.FRAME_ALIGNMENT))) {
                 return false;
             }
         }
@@ -214,7 +245,7 @@ public final class StreamSender implements AutoCloseable {
 
     private boolean composed(byte kind, int length, int frameLength, PayloadWriter writer) {
         if (large == null) {
-            large = new UnsafeBuffer(ByteBuffer.allocateDirect(publication.maxMessageLength()));
+            large = new UnsafeBuffer(ByteBuffer.allocateDirect(MAX_FRAME_BYTES));
         }
         if (publication.availableWindow() < frameLength && connectedOnce && publication.isConnected()) {
             return false;
@@ -243,7 +274,7 @@ public final class StreamSender implements AutoCloseable {
         }
         if (position == Publication.NOT_CONNECTED) {
             if (connectedOnce) {
-                throw new StreamException(Reason.PEER_GONE, "the receiver of " + session + " is gone");
+                throw receiverGone();
             }
             return false;
         }
@@ -256,6 +287,10 @@ public final class StreamSender implements AutoCloseable {
         }
         connectedOnce = true;
         return false;
+    }
+
+    private StreamException receiverGone() {
+        return new StreamException(Reason.PEER_GONE, "the receiver of " + session + " is gone");
     }
 
     private StreamException closed() {

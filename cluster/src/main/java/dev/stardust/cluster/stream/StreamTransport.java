@@ -6,11 +6,13 @@ import io.aeron.Aeron;
 import io.aeron.ChannelUriStringBuilder;
 import io.aeron.exceptions.AeronException;
 import io.aeron.exceptions.RegistrationException;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.agrona.concurrent.SleepingMillisIdleStrategy;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,8 +30,25 @@ public final class StreamTransport implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(StreamTransport.class);
 
-    /** The disk space that five streams need. */
+    /** The disk space that five streams with the default term buffers need. */
     private static final long AMPLE_BYTES = 16 << 20;
+
+    /**
+     * The term buffers of a stream to a host that may be distant. A window is at most half a term, and a stream maps
+     * three terms on each host. A window of 8 MiB fills 1 Gbit/s at a round trip of 50 ms.
+     */
+    private static final int DISTANT_TERM_BYTES = 16 << 20;
+
+    /**
+     * The same for a nearby host, which saves page faults, and for long-lived streams, of which a node has two for each
+     * other host.
+     */
+    private static final int NEARBY_TERM_BYTES = 4 << 20;
+
+    /** How far a sender may be ahead of the link. More would only delay its view of the link's speed. */
+    private static final int UNSENT_BYTES = 1 << 20;
+
+    private static final Pattern LOOPBACK = Pattern.compile("(127\\.[0-9.]+|localhost|\\[[0:]+1]):[0-9]+");
 
     private static final int BRIEF_SHARE = 5;
 
@@ -38,6 +57,7 @@ public final class StreamTransport implements AutoCloseable {
     private final String endpoint;
     private final long restMs;
     private Aeron aeron;
+    private SharedLimits limits;
     private boolean closed;
     private volatile boolean seals;
     private volatile boolean reserves;
@@ -46,7 +66,7 @@ public final class StreamTransport implements AutoCloseable {
         this.restMs = restMs;
         this.aeronFolder = aeronFolder;
         this.endpoint = endpoint;
-        this.aeron = client(aeronFolder);
+        connect();
     }
 
     /**
@@ -63,6 +83,16 @@ public final class StreamTransport implements AutoCloseable {
     /** Like {@link #connect}, for short-lived use. It notices senders sooner, but uses more CPU while idle. */
     public static StreamTransport connectBriefly(Path aeronFolder, String endpoint) {
         return new StreamTransport(aeronFolder, endpoint, Math.max(1, StreamIdle.REST_MS / BRIEF_SHARE));
+    }
+
+    private void connect() {
+        aeron = client(aeronFolder);
+        try {
+            limits = SharedLimits.open(aeronFolder);
+        } catch (IOException e) {
+            aeron.close();
+            throw new StreamException(Reason.DRIVER, "cannot read the stream limits in " + aeronFolder, e);
+        }
     }
 
     private Aeron client(Path aeronFolder) {
@@ -103,7 +133,7 @@ public final class StreamTransport implements AutoCloseable {
                 aeron.close();
             }
         }
-        aeron = client(aeronFolder);
+        connect();
         return action.apply(aeron);
     }
 
@@ -163,20 +193,29 @@ public final class StreamTransport implements AutoCloseable {
 
     /** Opens the sending end; does not wait for the receiver. */
     public StreamSender openSender(StreamSession session) {
-        String channel = new ChannelUriStringBuilder()
+        try {
+            return withDriver(driver -> new StreamSender(
+                    session,
+                    driver.addExclusivePublication(senderChannel(session), session.streamId()),
+                    driver.countersReader()));
+        } catch (AeronException | IllegalStateException e) {
+            throw new StreamException(Reason.DRIVER, "cannot send on " + session, e);
+        }
+    }
+
+    private String senderChannel(StreamSession session) {
+        ChannelUriStringBuilder channel = new ChannelUriStringBuilder()
                 .media("udp")
                 .endpoint(session.endpoint())
                 .sessionId(session.sessionId())
                 .sparse(isSparse())
                 .mtu(session.mtuBytes() == DEFAULT_MTU_BYTES ? null : (Integer) session.mtuBytes())
-                .linger(TimeUnit.SECONDS.toNanos(2))
-                .build();
-        try {
-            return new StreamSender(
-                    session, withDriver(driver -> driver.addExclusivePublication(channel, session.streamId())));
-        } catch (AeronException | IllegalStateException e) {
-            throw new StreamException(Reason.DRIVER, "cannot send on " + session, e);
+                .linger(TimeUnit.SECONDS.toNanos(2));
+        if (limits.allowsLargeBuffers() && !LOOPBACK.matcher(session.endpoint()).matches()) {
+            channel.termLength(reserves || limits.isNearby(session.endpoint()) ? NEARBY_TERM_BYTES : DISTANT_TERM_BYTES)
+                    .publicationWindowLength(UNSENT_BYTES);
         }
+        return channel.build();
     }
 
     @Override

@@ -1,0 +1,73 @@
+package dev.stardust.cluster.stream;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import org.agrona.concurrent.UnsafeBuffer;
+
+/**
+ * The limits for all streams of a host, in a file of the driver's directory that the node and its workers map. All
+ * zeros, as for a driver that is too old to create the file, mean small buffers. Thread-safe.
+ */
+final class SharedLimits {
+    private static final String FILE = "limits.dat";
+    private static final int BYTES = 4096;
+    private static final int LARGE_BUFFERS_OFFSET = 0;
+
+    /** A table with the hashes of nearby endpoints. A collision only costs a stream its preferred buffer size. */
+    private static final int NEARBY_OFFSET = 64;
+
+    private final UnsafeBuffer memory;
+
+    private SharedLimits(UnsafeBuffer memory) {
+        this.memory = memory;
+    }
+
+    /** Creates the file, for the driver. */
+    static SharedLimits create(Path folder) throws IOException {
+        // A worker may reconnect at any time, and must not map a file that is still empty.
+        Path complete = Files.write(folder.resolve(FILE + ".new"), new byte[BYTES]);
+        Files.move(complete, folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE);
+        return open(folder);
+    }
+
+    static SharedLimits open(Path folder) throws IOException {
+        try (FileChannel file =
+                FileChannel.open(folder.resolve(FILE), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            return new SharedLimits(new UnsafeBuffer(file.map(FileChannel.MapMode.READ_WRITE, 0, BYTES)));
+        } catch (NoSuchFileException e) {
+            return new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES)));
+        }
+    }
+
+    /** Whether the disk has enough free space for large term buffers. Workers may not query that themselves. */
+    boolean allowsLargeBuffers() {
+        return memory.getLongVolatile(LARGE_BUFFERS_OFFSET) != 0;
+    }
+
+    void allowLargeBuffers(boolean allowed) {
+        // An idle node must not dirty the page.
+        if (allowed != allowsLargeBuffers()) {
+            memory.putLongVolatile(LARGE_BUFFERS_OFFSET, allowed ? 1 : 0);
+        }
+    }
+
+    /** Whether the latest stream to this {@code HOST:PORT} measured a short round trip. */
+    boolean isNearby(String endpoint) {
+        return memory.getIntVolatile(slot(endpoint)) == endpoint.hashCode();
+    }
+
+    void setNearby(String endpoint, boolean nearby) {
+        memory.putIntVolatile(slot(endpoint), nearby ? endpoint.hashCode() : ~endpoint.hashCode());
+    }
+
+    private static int slot(String endpoint) {
+        return NEARBY_OFFSET
+                + Integer.BYTES * Math.floorMod(endpoint.hashCode(), (BYTES - NEARBY_OFFSET) / Integer.BYTES);
+    }
+}
