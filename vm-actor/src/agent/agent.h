@@ -37,6 +37,9 @@ enum {
     F_CLOSE,
     F_HOLE,
     F_ATTACH,
+    F_SUSPEND,
+    F_PARK,
+    F_RESUME,
 
     F_HELLO_REPLY = 65,
     F_OPENED,
@@ -45,6 +48,7 @@ enum {
     F_EXIT,
     F_DONE,
     F_FAILED,
+    F_SUSPENDED,
 };
 
 /* Field tags. */
@@ -80,6 +84,7 @@ enum {
     T_GROUP,
     T_LINK,
     T_SAME,
+    T_PARKS,
 };
 
 /* Operations of F_CALL. */
@@ -100,18 +105,21 @@ enum {
     OP_RELEASE,
     OP_SET_MACS,
     OP_MOUNT_PERSISTENT,
+    OP_LIST_PARKED,
     OP_DISK_REQUEST = 19,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */
 struct stream {
     uint32_t number;
-    enum { S_FREE, S_EXEC, S_READ, S_WRITE, S_ATTACH } kind;
+    enum { S_FREE, S_EXEC, S_READ, S_WRITE, S_ATTACH, S_EXITED } kind;
     uint32_t may_send; /* bytes that the agent may still send */
     uint32_t may_take; /* bytes the host may still send */
     uint32_t window;   /* upper limit of may_send */
     uint32_t owed;     /* consumed bytes that have not been acknowledged yet */
     void *state;
+    struct parking *parking; /* set while the stream is suspended or parked, and sends no frames; see parking.h */
+    bool parked;             /* the stream belongs to no connection, and its number is meaningless */
 };
 
 /* --- frame.c: frames on the connection --- */
@@ -177,8 +185,10 @@ void stream_free(struct stream *stream);
 struct stream *stream_at(size_t index);
 /* Closes a stream, which kills its command, stops its copy or detaches its client. */
 void stream_close(struct stream *stream);
-/* Closes all streams, killing their processes and closing their files. */
+/* Closes all streams that are not parked, killing their processes and closing their files. */
 void streams_close(void);
+/* Whether more output may be sent on the stream now. */
+bool stream_may_send(const struct stream *stream);
 /* Reports to the host that the request on this stream failed. */
 void fail(uint32_t stream, int error, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Acknowledges consumed bytes. The acknowledgement is batched while the host has enough credit left. */

@@ -72,7 +72,7 @@ void exec_open(const struct frame *frame) {
 
 /* Sends the command's output as far as flow control allows. Returns false at the end of the output. */
 static bool forward(struct exec *exec, int fd, uint8_t type) {
-    while (exec->stream->may_send > 0 && !connection_is_full()) {
+    while (stream_may_send(exec->stream)) {
         size_t room = exec->stream->may_send < MAX_PAYLOAD ? exec->stream->may_send : MAX_PAYLOAD;
         ssize_t n = read(fd, frame_room(room), room);
         if (n < 0 && errno == EINTR) {
@@ -134,12 +134,11 @@ static void update(struct exec *exec) {
     if (process->errors >= 0 && !forward(exec, process->errors, F_ERRORS)) {
         close_watched(&process->errors);
     }
-    if (exec->ended && process->out < 0 && process->errors < 0) {
+    if (exec->ended && process->out < 0 && process->errors < 0 && exec->stream->parking == NULL) {
         finish(exec);
         return;
     }
-    bool takes = exec->stream->may_send > 0 && !connection_is_full();
-    short out = takes ? POLLIN : 0;
+    short out = stream_may_send(exec->stream) ? POLLIN : 0;
     short in = exec->input_length > 0 ? POLLOUT : 0;
     if (process->out >= 0 && process->in == process->out) {
         out = (short)(out | in);

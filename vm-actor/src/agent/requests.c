@@ -4,6 +4,7 @@
 #include "deferred.h"
 #include "filesystems.h"
 #include "little.h"
+#include "parking.h"
 #include "workload.h"
 
 #include <errno.h>
@@ -37,6 +38,7 @@ static void hello(const struct frame *frame) {
     fields_begin(&fields);
     add_number(&fields, T_VERSION, PROTOCOL_VERSION);
     add_bytes(&fields, T_NONCE, nonce.bytes, nonce.length);
+    add_number(&fields, T_PARKS, 1);
     send_fields(F_HELLO_REPLY, frame->stream, &fields);
 }
 
@@ -77,6 +79,13 @@ static void credit(struct stream *stream, uint32_t bytes) {
         return;
     }
     stream->may_send += bytes;
+}
+
+static void unread(struct stream *stream, const struct frame *frame) {
+    if (!parking_store(stream, frame)) {
+        fail(stream->number, EPROTO, "the host returned more output than fits in the flow control window");
+        over = true;
+    }
 }
 
 static void hole(struct stream *stream, const struct frame *frame) {
@@ -126,6 +135,13 @@ static void handle_stream(struct stream *stream, const struct frame *frame) {
     case F_CLOSE:
         stream_close(stream);
         break;
+    case F_OUTPUT:
+    case F_ERRORS:
+        unread(stream, frame);
+        break;
+    case F_PARK:
+        parking_park(stream);
+        break;
     default:
         break;
     }
@@ -151,6 +167,10 @@ void request(const struct frame *frame) {
         call(frame);
     } else if (frame->type == F_ATTACH) {
         attach_open(frame);
+    } else if (frame->type == F_SUSPEND) {
+        parking_suspend(frame);
+    } else if (frame->type == F_RESUME) {
+        parking_resume(frame);
     } else {
         struct stream *stream = stream_find(frame->stream);
         if (stream != NULL) {

@@ -2,6 +2,7 @@
 #include "agent.h"
 #include "hotplug/job.h"
 #include "little.h"
+#include "parking.h"
 #include "sharing/sharing.h"
 #include "workload.h"
 
@@ -35,7 +36,7 @@ struct stream *stream_open(uint32_t number) {
 
 struct stream *stream_find(uint32_t number) {
     for (size_t i = 0; i < MAX_STREAMS; i++) {
-        if (streams[i].kind != S_FREE && streams[i].number == number) {
+        if (streams[i].kind != S_FREE && !streams[i].parked && streams[i].number == number) {
             return &streams[i];
         }
     }
@@ -47,6 +48,7 @@ struct stream *stream_at(size_t index) {
 }
 
 void stream_free(struct stream *stream) {
+    parking_free(stream->parking);
     memset(stream, 0, sizeof *stream);
 }
 
@@ -55,6 +57,8 @@ void stream_close(struct stream *stream) {
         exec_close(stream);
     } else if (stream->kind == S_ATTACH) {
         attach_close(stream);
+    } else if (stream->kind == S_EXITED) {
+        stream_free(stream);
     } else if (stream->kind != S_FREE) {
         copy_close(stream);
     }
@@ -64,8 +68,14 @@ void streams_close(void) {
     jobs_cancel();
     sharing_cancel();
     for (size_t i = 0; i < MAX_STREAMS; i++) {
-        stream_close(&streams[i]);
+        if (!streams[i].parked) {
+            stream_close(&streams[i]);
+        }
     }
+}
+
+bool stream_may_send(const struct stream *stream) {
+    return stream->may_send > 0 && stream->parking == NULL && !connection_is_full();
 }
 
 void fail(uint32_t stream, int error, const char *format, ...) {
@@ -86,7 +96,7 @@ void fail(uint32_t stream, int error, const char *format, ...) {
 
 void give_credit(struct stream *stream, uint32_t bytes) {
     stream->owed += bytes;
-    if (stream->owed < CREDIT_BYTES && stream->may_take >= CREDIT_BYTES) {
+    if (stream->parking != NULL || (stream->owed < CREDIT_BYTES && stream->may_take >= CREDIT_BYTES)) {
         return;
     }
     uint8_t number[4];

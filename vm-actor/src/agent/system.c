@@ -8,6 +8,7 @@
 #include "hotplug/hotplug.h"
 #include "identity.h"
 #include "network.h"
+#include "parking.h"
 #include "persistent/persistent.h"
 #include "poll.h"
 #include "power.h"
@@ -259,6 +260,9 @@ void call(const struct frame *frame) {
         break;
     case OP_NEW_IDENTITY:
         identity_renew(frame);
+        break;
+    case OP_LIST_PARKED:
+        parking_list(frame->stream);
         break;
     case OP_START_WORKLOAD:
         workload_start(frame);

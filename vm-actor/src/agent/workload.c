@@ -225,14 +225,14 @@ static void hand_to(struct stream *stream) {
     const uint8_t *bytes;
     bool errors;
     size_t length;
-    while (stream->may_send > 0 && !connection_is_full() && (length = ring_run(attach->at, &bytes, &errors)) > 0) {
+    while (stream_may_send(stream) && (length = ring_run(attach->at, &bytes, &errors)) > 0) {
         length = length < stream->may_send ? length : stream->may_send;
         length = length < MAX_PAYLOAD ? length : MAX_PAYLOAD;
         send_frame(errors ? F_ERRORS : F_OUTPUT, stream->number, bytes, length);
         stream->may_send -= (uint32_t)length;
         attach->at += length;
     }
-    if (state == EXITED && attach->at == ring_end()) {
+    if (state == EXITED && attach->at == ring_end() && stream->parking == NULL) {
         struct fields fields;
         fields_begin(&fields);
         add_exit(&fields);

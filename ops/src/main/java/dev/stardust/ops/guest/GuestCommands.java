@@ -2,6 +2,7 @@ package dev.stardust.ops.guest;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Guests.Input;
 import dev.stardust.ops.resource.Guests.Order;
 import dev.stardust.ops.resource.Guests.Output;
@@ -10,6 +11,7 @@ import dev.stardust.vm.actor.GuestInput;
 import dev.stardust.vm.actor.GuestOrder;
 import dev.stardust.vm.actor.GuestPart;
 import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.spec.Signals;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
@@ -18,9 +20,17 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /** Runs commands in a guest, forwards their input and output, and sends signals. */
 public record GuestCommands(GuestSessions sessions) {
+    /** Shorter than the API server's timeout for a response. */
+    private static final RetryPolicy DURING_MIGRATION = RetryPolicy.POLL.withinSeconds(45);
+
+    /** A request for output waits about a second, like one for a command that prints nothing. */
+    private static final RetryPolicy OUTPUT_DURING_MIGRATION = RetryPolicy.POLL.withinSeconds(1);
+
     public CompletionStage<Output> begin(String vm, Order order) {
         GuestInputs.requireTerminal(order.columns(), order.rows());
         GuestOrder wanted = new GuestOrder(
@@ -32,7 +42,8 @@ public record GuestCommands(GuestSessions sessions) {
                 order.rows(),
                 order.stdin(),
                 order.expected());
-        return sessions.<GuestPart>ask(
+        return sessions.follow(
+                        DURING_MIGRATION,
                         vm,
                         order.session(),
                         "starting a command in " + vm,
@@ -58,11 +69,7 @@ public record GuestCommands(GuestSessions sessions) {
                     }
                     GuestInput signal = GuestInputs.input(Input.ofSignal(number));
                     String sender = client.isEmpty() ? "a client" : client;
-                    return sessions.<GuestPart>ask(
-                            vm,
-                            session,
-                            "sending a signal to " + vm,
-                            replyTo -> new GuestRequest.AtGuest(vm, session, signal, sender, replyTo));
+                    return send(vm, session, replyTo -> new GuestRequest.AtGuest(vm, session, signal, sender, replyTo));
                 })
                 .thenCompose(sent -> write(vm, session, GuestInputs.input(Input.LEAVE), 0))
                 .thenApply(left -> new Named(vm));
@@ -76,11 +83,35 @@ public record GuestCommands(GuestSessions sessions) {
     }
 
     private CompletionStage<GuestPart> atGuest(String vm, String session, GuestInput input) {
-        return sessions.ask(
-                vm,
-                session,
-                "communicating with a command in " + vm,
-                replyTo -> new GuestRequest.AtGuest(vm, session, input, replyTo));
+        return send(vm, session, replyTo -> new GuestRequest.AtGuest(vm, session, input, replyTo));
+    }
+
+    /** Giving up is an error, because clients take {@code ended} to mean that the command needs no more input. */
+    private CompletionStage<GuestPart> send(
+            String vm, String session, Function<ActorRef<GuestPart>, HostActor.Command> message) {
+        return sessions.follow(DURING_MIGRATION, vm, session, communicating(vm), message)
+                .thenApply(part -> {
+                    if (part.moving()) {
+                        throw new ClusterException(
+                                ErrorCode.TIMEOUT, "cannot reach the command in VM " + vm + ": " + part.error());
+                    }
+                    return part;
+                });
+    }
+
+    private CompletionStage<GuestPart> fetch(String vm, String session) {
+        return sessions.follow(
+                        OUTPUT_DURING_MIGRATION,
+                        vm,
+                        session,
+                        communicating(vm),
+                        replyTo -> new GuestRequest.AtGuest(vm, session, null, replyTo))
+                .thenApply(part ->
+                        part.moving() ? new GuestPart(GuestInputs.NOTHING, false, 0, true, false, 0, "", false) : part);
+    }
+
+    private static String communicating(String vm) {
+        return "communicating with a command in " + vm;
     }
 
     /**
@@ -104,7 +135,7 @@ public record GuestCommands(GuestSessions sessions) {
 
     /** Reads a command's output. With {@code much}, keeps reading while more is available and fits in the response. */
     public CompletionStage<Output> read(String vm, String session, boolean much) {
-        return atGuest(vm, session, null)
+        return fetch(vm, session)
                 .thenCompose(part -> much && part.more()
                         ? readOn(vm, session, part, new ByteArrayOutputStream())
                         : CompletableFuture.completedFuture(part))
@@ -114,7 +145,11 @@ public record GuestCommands(GuestSessions sessions) {
     private CompletionStage<GuestPart> readOn(String vm, String session, GuestPart part, ByteArrayOutputStream all) {
         all.writeBytes(part.data());
         return part.more() && all.size() <= GuestInputs.MAX_PLAIN_BYTES - GuestInputs.MAX_PART_BYTES
-                ? atGuest(vm, session, null).thenCompose(next -> readOn(vm, session, next, all))
+                ? fetch(vm, session)
+                        .thenCompose(next -> next.data().length == 0 && !next.ended()
+                                ? CompletableFuture.completedFuture(
+                                        part.with(all.toByteArray())) // The VM is migrating.
+                                : readOn(vm, session, next, all))
                 : CompletableFuture.completedFuture(part.with(all.toByteArray()));
     }
 

@@ -2,8 +2,12 @@ package dev.stardust.ops.guest;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.member.Member;
+import dev.stardust.vm.actor.GuestPart;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -13,14 +17,14 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Sends the requests of a command or a file copy to the host on which it started. Thread-safe. */
+/** Sends the requests of a command or a file copy to its host, and follows a command whose VM migrates. Thread-safe. */
 public final class GuestSessions {
     static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_KNOWN = 1_024;
 
     private final Supplier<Member> node;
 
-    /** Caches the host of each session and copy, which never changes. The least recently used entries are evicted. */
+    /** Caches the host of each session and copy. The least recently used entries are evicted. */
     private final Map<String, String> hosts = new LinkedHashMap<>(16, 0.75f, true) {
         private static final long serialVersionUID = 1;
 
@@ -45,12 +49,34 @@ public final class GuestSessions {
         return hostOf(member, vm, id).thenCompose(host -> member.hostDesk().ask(host, TIMEOUT, what, message));
     }
 
+    /**
+     * Like {@link #ask}, but repeats the request while the VM is migrating. Only a request that had no effect is
+     * repeated, never one that got no response.
+     *
+     * @return the last response, which is still {@link GuestPart#moving} if the policy gave up
+     */
+    CompletionStage<GuestPart> follow(
+            RetryPolicy policy,
+            String vm,
+            String id,
+            String what,
+            Function<ActorRef<GuestPart>, HostActor.Command> message) {
+        return policy.repeatUntil(
+                part -> !part.moving(), () -> ask(vm, id, what, message).thenApply(part -> {
+                    if (part.moving()) {
+                        forget(vm, id);
+                    }
+                    return part;
+                }));
+    }
+
     private CompletionStage<String> hostOf(Member member, String vm, String id) {
+        String known;
         synchronized (hosts) {
-            String known = hosts.get(vm + "/" + id);
-            if (known != null) {
-                return CompletableFuture.completedFuture(known);
-            }
+            known = hosts.get(vm + "/" + id);
+        }
+        if (known != null && !hasLeftRetiredHost(member.catalog().now(), vm, known)) {
+            return CompletableFuture.completedFuture(known);
         }
         // Guests stay reachable without a quorum. The latest cluster state is only needed before rejecting a request.
         return member.catalog()
@@ -66,7 +92,15 @@ public final class GuestSessions {
                 });
     }
 
-    /** Drops the cached host of a session that has finished. */
+    /** A drained host may shut down before a slow client's next request, and so cannot redirect it. */
+    private static boolean hasLeftRetiredHost(Picture picture, String vm, String host) {
+        Placement placement = picture.placements().get(vm);
+        return placement != null
+                && !placement.host().equals(host)
+                && !picture.living().contains(host);
+    }
+
+    /** Drops the cached host of a session. */
     void forget(String vm, String id) {
         synchronized (hosts) {
             hosts.remove(vm + "/" + id);

@@ -15,13 +15,40 @@ import dev.stardust.vm.guest.ExecEvent;
  *     could not be started
  * @param error the reason for a failure; empty on success
  * @param more whether more output of the same stream is already waiting; always false from an older node
+ * @param moving whether the request had no effect because the VM is migrating, and must be repeated on the VM's host.
+ *     Such a part also has {@code ended} and {@code error}, for older nodes.
  */
 public record GuestPart(
-        byte[] data, boolean errors, int taken, boolean started, boolean ended, int code, String error, boolean more)
+        byte[] data,
+        boolean errors,
+        int taken,
+        boolean started,
+        boolean ended,
+        int code,
+        String error,
+        boolean more,
+        boolean moving)
         implements ClusterMessage {
     private static final byte[] NOTHING = {};
 
+    /** Creates a part for a VM that is not migrating. */
+    public GuestPart(
+            byte[] data,
+            boolean errors,
+            int taken,
+            boolean started,
+            boolean ended,
+            int code,
+            String error,
+            boolean more) {
+        this(data, errors, taken, started, ended, code, error, more, false);
+    }
+
     static GuestPart of(ExecEvent event) {
+        if (event instanceof ExecEvent.Moving) {
+            GuestPart failed = failed("the VM is migrating. Try again when 'stardust ps' shows it as running");
+            return new GuestPart(NOTHING, false, 0, false, true, failed.code, failed.error, false, true);
+        }
         if (event instanceof ExecEvent.Output output) {
             return new GuestPart(output.data(), output.stderr(), 0, true, false, 0, "", output.more());
         }
@@ -44,6 +71,6 @@ public record GuestPart(
 
     /** Returns this part with different data. */
     public GuestPart with(byte[] other) {
-        return new GuestPart(other, errors, taken, started, ended, code, error, more);
+        return new GuestPart(other, errors, taken, started, ended, code, error, more, moving);
     }
 }

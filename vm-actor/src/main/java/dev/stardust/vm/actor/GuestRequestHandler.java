@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.guest.ExecEvent;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.Map;
 import java.util.Optional;
@@ -95,7 +96,12 @@ final class GuestRequestHandler {
     }
 
     private void beginInGuest(GuestRequest.BeginInGuest m) {
-        String none = m.order().expected() && !vms.containsKey(m.vm()) ? "" : whyUnreachable(m.vm());
+        boolean awaited = m.order().expected() && !vms.containsKey(m.vm());
+        if (!awaited && guests.migrations().defersNew(m.vm())) {
+            m.replyTo().tell(GuestPart.of(new ExecEvent.Moving()));
+            return;
+        }
+        String none = awaited ? "" : whyUnreachable(m.vm());
         if (!none.isEmpty()) {
             m.replyTo().tell(GuestPart.failed(none));
             return;

@@ -4,6 +4,7 @@ import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestStatus;
+import dev.stardust.vm.guest.SessionMigrations;
 import dev.stardust.vm.spec.Hypervisor;
 import java.time.Duration;
 import java.util.HashMap;
@@ -85,7 +86,7 @@ final class GuestTracker {
         } else if (news instanceof CommandEnded ended) {
             VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
             commandEnds.put(ended.vm(), event);
-            guests.exitDelivered(ended.vm()).thenRun(() -> self.tell(new ExitDelivered(ended.vm(), event)));
+            applyOnceDelivered(ended.vm(), event);
         } else if (news instanceof ExitDelivered seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
                 vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
@@ -96,6 +97,40 @@ final class GuestTracker {
                     shut.actor().tell(new VmCommand.GracePeriodExpired(shut.life()));
                 }
             });
+        }
+    }
+
+    private void applyOnceDelivered(String vm, VmEvent exit) {
+        guests.exitDelivered(vm).thenRun(() -> self.tell(new ExitDelivered(vm, exit)));
+    }
+
+    /** @param kept the VM, or null if it is not on this host */
+    void park(ParkSessions request, HostActor.HostedVm kept) {
+        String vm = request.vm();
+        if (kept == null || !kept.view().in(VmState.OUTGOING)) {
+            request.done().run(); // The migration has been aborted.
+        } else if (request.supported() && !paused.contains(vm)) {
+            guests.migrations().park(vm).thenRun(request.done());
+        } else {
+            String why = request.supported()
+                    ? "the VM was paused. Unpause it, and run the command again"
+                    : "the cluster has nodes of an older version. Run the command again. To keep commands running"
+                            + " in the future, upgrade all nodes";
+            guests.migrations().explainLoss(vm, why);
+            request.done().run();
+        }
+    }
+
+    private void updateSessions(VmView view) {
+        SessionMigrations sessions = guests.migrations();
+        if (view.in(VmState.INCOMING)) {
+            sessions.incoming(view.name());
+        } else if (view.in(VmState.RUNNING, VmState.STOPPING, VmState.PAUSED, VmState.SLEEPING)) {
+            sessions.settled(view.name());
+        } else if (view.in(VmState.GONE)) {
+            sessions.left(view.name());
+        } else if (!view.in(VmState.OUTGOING)) {
+            sessions.stopped(view.name());
         }
     }
 
@@ -116,6 +151,7 @@ final class GuestTracker {
     /** Starts or stops managing a guest after its VM has changed state. */
     void onStateChange(VmView view, VmRecord record) {
         String vm = view.name();
+        updateSessions(view);
         if (isMigratingPaused(view)) {
             return;
         }
@@ -135,10 +171,7 @@ final class GuestTracker {
             guests.agents().vmRunning(vm, record.spec().on(hypervisor), network);
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
-                vms.accept(
-                        vm,
-                        new VmCommand.Apply(
-                                ended, reply -> {})); // The command exited during a migration that was then aborted.
+                applyOnceDelivered(vm, ended); // The command exited during a migration that was then aborted.
             }
         } else if (view.in(VmState.PAUSED, VmState.SLEEPING)) {
             views.computeIfPresent(vm, (name, last) -> new GuestView(false, last.health()));
@@ -159,6 +192,7 @@ final class GuestTracker {
     }
 
     void forget(String vm) {
+        guests.migrations().left(vm);
         paused.remove(vm);
         views.remove(vm);
         commandEnds.remove(vm);

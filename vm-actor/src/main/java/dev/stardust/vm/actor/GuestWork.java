@@ -8,6 +8,7 @@ import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestCopies;
 import dev.stardust.vm.guest.GuestServices;
 import dev.stardust.vm.guest.GuestSessions;
+import dev.stardust.vm.guest.SessionMigrations;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
@@ -50,6 +51,10 @@ public final class GuestWork implements AutoCloseable {
 
     GuestAgents agents() {
         return services.agents();
+    }
+
+    SessionMigrations migrations() {
+        return services.sessions().migrations();
     }
 
     /** Returns whether a client runs a command in the guest, is attached to it or copies a file. */

@@ -103,6 +103,7 @@ final class RequestRouter {
                 .onMessage(
                         MigrationReport.class,
                         by(m -> submit(m.vm(), missing -> {}, vm -> new MigrationOperations(vm).report(m))))
+                .onMessage(ParkSessions.class, by(m -> guestTracker.park(m, vms.get(m.vm()))))
                 .onMessage(GuestRequest.class, by(this::onGuestRequest))
                 .onMessage(MemoryRequest.class, by(this::onMemoryRequest))
                 .onMessage(SetBalloon.class, by(this::onSetBalloon))

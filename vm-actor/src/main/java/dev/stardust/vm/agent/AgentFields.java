@@ -45,6 +45,7 @@ final class AgentFields {
     static final int GROUP = 66;
     static final int LINK = 67;
     static final int SAME = 68;
+    static final int PARKS = 69;
 
     private static final int HEADER_BYTES = 6;
 

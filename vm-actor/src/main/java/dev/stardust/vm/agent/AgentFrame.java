@@ -36,19 +36,23 @@ record AgentFrame(int type, int stream, byte[] payload) {
     static final int RESIZE = 10;
     static final int CLOSE = 11;
     static final int ATTACH = 13;
+    static final int SUSPEND = 14;
+    static final int PARK = 15;
+    static final int RESUME = 16;
 
     // In both directions.
     static final int CREDIT = 8;
     static final int HOLE = 12;
+    static final int OUTPUT = 67;
+    static final int ERRORS = 68;
 
     // From the guest.
     static final int HELLO_REPLY = 65;
     static final int OPENED = 66;
-    static final int OUTPUT = 67;
-    static final int ERRORS = 68;
     static final int EXIT = 69;
     static final int DONE = 70;
     static final int FAILED = 71;
+    static final int SUSPENDED = 72;
 
     /** Returns the wire form. */
     byte[] encode() {

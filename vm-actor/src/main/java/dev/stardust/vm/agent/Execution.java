@@ -17,6 +17,8 @@ public final class Execution implements AgentConnection.Stream {
     private final String closed;
     private final CompletableFuture<Execution> started = new CompletableFuture<>();
     private final CompletableFuture<ExitStatus> exit = new CompletableFuture<>();
+    private final CompletableFuture<Execution> suspended = new CompletableFuture<>();
+    private final CompletableFuture<Void> parked = new CompletableFuture<>();
 
     // Guarded by this.
     private final ArrayDeque<Input> waiting = new ArrayDeque<>();
@@ -25,15 +27,19 @@ public final class Execution implements AgentConnection.Stream {
     private int maySend = AgentConnection.WINDOW_BYTES;
     private int notConsumed;
     private long pid;
+    private boolean over;
+    private CompletableFuture<Void> credited = new CompletableFuture<>();
 
     /** Pending input and how much of it has been sent. */
     private static final class Input {
         private final byte[] bytes;
         private final CompletableFuture<Void> sent = new CompletableFuture<>();
+        private final boolean last;
         private int done;
 
-        Input(byte[] bytes) {
+        Input(byte[] bytes, boolean last) {
             this.bytes = bytes;
+            this.last = last;
         }
     }
 
@@ -58,21 +64,37 @@ public final class Execution implements AgentConnection.Stream {
         return open(connection, AgentFrame.ATTACH, () -> new byte[0], listener, "detached from the workload");
     }
 
+    static CompletionStage<Execution> resume(AgentConnection connection, byte[] request, OutputListener listener) {
+        return open(connection, AgentFrame.RESUME, () -> request, listener, "the session was closed");
+    }
+
+    /** Opens a suspended stream for the exit status and the unread output of a command that has exited. */
+    static CompletionStage<Execution> exited(AgentConnection connection, byte[] request) {
+        Execution execution = new Execution(connection, null, "the session was closed");
+        execution.open(AgentFrame.SUSPEND, () -> request);
+        return execution.suspended;
+    }
+
     private static CompletionStage<Execution> open(
             AgentConnection connection, int type, Supplier<byte[]> payload, OutputListener listener, String closed) {
         Execution execution = new Execution(connection, listener, closed);
-        try {
-            byte[] bytes = payload.get();
-            synchronized (execution) {
-                execution.stream = connection.open(execution, type, bytes);
-            }
-        } catch (IOException | IllegalArgumentException e) {
-            execution.started.completeExceptionally(e);
-        }
+        execution.open(type, payload);
         return execution.started;
     }
 
-    /** Returns the command's pid in the guest. */
+    private void open(int type, Supplier<byte[]> payload) {
+        try {
+            byte[] bytes = payload.get();
+            synchronized (this) {
+                stream = connection.open(this, type, bytes);
+            }
+        } catch (IOException | IllegalArgumentException e) {
+            started.completeExceptionally(e);
+            suspended.completeExceptionally(e);
+        }
+    }
+
+    /** Returns the command's pid in the guest, or 0 if the command was resumed after parking. */
     public synchronized long pid() {
         return pid;
     }
@@ -87,7 +109,10 @@ public final class Execution implements AgentConnection.Stream {
      * read. Input for a command that no longer reads is dropped.
      */
     public CompletionStage<Void> write(byte[] bytes) {
-        Input input = new Input(bytes.clone());
+        return enqueue(new Input(bytes.clone(), false));
+    }
+
+    private CompletionStage<Void> enqueue(Input input) {
         synchronized (this) {
             if (exit.isDone()) {
                 input.sent.complete(null);
@@ -101,7 +126,32 @@ public final class Execution implements AgentConnection.Stream {
 
     /** Closes standard input after all pending writes. */
     public void endInput() {
-        write(new byte[0]).thenRun(() -> connection.send(AgentFrame.END, stream(), new byte[0]));
+        enqueue(new Input(new byte[0], true));
+    }
+
+    /** Returns whether {@link #write} would send this many bytes at once, or drop them because the stream has closed. */
+    public synchronized boolean canWrite(int bytes) {
+        return over || bytes <= maySend;
+    }
+
+    /** Completes when {@link #canWrite} is true for this many bytes, which must be at most 64 KiB. */
+    public synchronized CompletionStage<Void> writable(int bytes) {
+        return canWrite(bytes)
+                ? CompletableFuture.completedFuture(null)
+                : credited.thenCompose(more -> writable(bytes));
+    }
+
+    CompletionStage<Execution> suspend(byte[] request) {
+        connection.send(AgentFrame.SUSPEND, stream(), request);
+        return suspended;
+    }
+
+    CompletionStage<Void> park(List<CommandParking.Unread> unread) {
+        for (CommandParking.Unread output : unread) {
+            connection.send(output.errors() ? AgentFrame.ERRORS : AgentFrame.OUTPUT, stream(), output.bytes());
+        }
+        connection.send(AgentFrame.PARK, stream(), new byte[0]);
+        return parked;
     }
 
     /** Sends a signal to the command and its children. */
@@ -159,6 +209,9 @@ public final class Execution implements AgentConnection.Stream {
                 if (input.done < input.bytes.length) {
                     break;
                 }
+                if (input.last) {
+                    connection.send(AgentFrame.END, stream, new byte[0]);
+                }
                 done.add(waiting.poll());
             }
         }
@@ -169,8 +222,13 @@ public final class Execution implements AgentConnection.Stream {
     public void frame(AgentFrame frame) throws IOException {
         switch (frame.type()) {
             case AgentFrame.OPENED -> opened(frame);
-            case AgentFrame.OUTPUT -> listener.output(taken(frame.payload()));
-            case AgentFrame.ERRORS -> listener.errors(taken(frame.payload()));
+            case AgentFrame.OUTPUT -> deliver(frame.payload(), false);
+            case AgentFrame.ERRORS -> deliver(frame.payload(), true);
+            case AgentFrame.SUSPENDED -> suspended.complete(this);
+            case AgentFrame.DONE -> {
+                parked.complete(null);
+                end(new AgentException("the command was parked"));
+            }
             case AgentFrame.CREDIT -> credit(frame.number());
             case AgentFrame.EXIT -> exited(AgentFields.parse(frame.payload()));
             case AgentFrame.FAILED -> end(GuestAgent.failure(frame));
@@ -180,25 +238,36 @@ public final class Execution implements AgentConnection.Stream {
 
     private void opened(AgentFrame frame) throws IOException {
         List<AgentFields.Field> fields = AgentFields.parse(frame.payload());
-        long number = AgentFields.number(fields, AgentFields.PID);
+        long number = AgentFields.number(fields, AgentFields.PID, 0);
         long wider = AgentFields.number(fields, AgentFields.WINDOW, window);
-        if (wider < window || wider > AgentConnection.WIDE_WINDOW_BYTES) {
+        // A resumed command may still have input to read.
+        long credit = AgentFields.number(fields, AgentFields.SIZE, wider);
+        if (wider < window || wider > AgentConnection.WIDE_WINDOW_BYTES || credit < 0 || credit > wider) {
             throw new IOException("invalid flow control window of " + wider + " bytes");
         }
         synchronized (this) {
             pid = number;
-            maySend += (int) wider - window;
+            maySend += (int) credit - window;
             window = (int) wider;
         }
         started.complete(this);
     }
 
-    private synchronized byte[] taken(byte[] bytes) throws IOException {
-        notConsumed += bytes.length;
-        if (notConsumed > window) {
-            throw new IOException("the command's output exceeded the flow control window");
+    private void deliver(byte[] bytes, boolean errors) throws IOException {
+        if (listener == null || (suspended.isDone() && !suspended.isCompletedExceptionally())) {
+            throw new IOException("the guest agent sent output for a suspended command");
         }
-        return bytes;
+        synchronized (this) {
+            notConsumed += bytes.length;
+            if (notConsumed > window) {
+                throw new IOException("the command's output exceeded the flow control window");
+            }
+        }
+        if (errors) {
+            listener.errors(bytes);
+        } else {
+            listener.output(bytes);
+        }
     }
 
     private void credit(long bytes) throws IOException {
@@ -209,6 +278,16 @@ public final class Execution implements AgentConnection.Stream {
             maySend += (int) bytes;
         }
         sendPending();
+        wakeWriters();
+    }
+
+    private void wakeWriters() {
+        CompletableFuture<Void> waited;
+        synchronized (this) {
+            waited = credited;
+            credited = new CompletableFuture<>();
+        }
+        waited.complete(null);
     }
 
     private void exited(List<AgentFields.Field> fields) throws IOException {
@@ -216,12 +295,19 @@ public final class Execution implements AgentConnection.Stream {
         started.complete(this);
         closeStream();
         exit.complete(status);
+        failParking(new AgentException("the command has exited"));
     }
 
     private void end(AgentException why) {
         closeStream();
         started.completeExceptionally(why);
         exit.completeExceptionally(why);
+        failParking(why);
+    }
+
+    private void failParking(AgentException why) {
+        suspended.completeExceptionally(why);
+        parked.completeExceptionally(why);
     }
 
     /** Closes the stream and drops pending input. */
@@ -229,10 +315,12 @@ public final class Execution implements AgentConnection.Stream {
         List<Input> dropped;
         synchronized (this) {
             connection.forget(stream);
+            over = true;
             dropped = List.copyOf(waiting);
             waiting.clear();
         }
         dropped.forEach(input -> input.sent.complete(null));
+        wakeWriters();
     }
 
     @Override

@@ -32,6 +32,13 @@ public record ExitStatus(int code, int signal, boolean outOfMemory) {
         return new ExitStatus(status.code, status.signal, AgentFields.number(fields, AgentFields.ERRNO, 0) == ENOMEM);
     }
 
+    /** Adds the fields that {@link #of} parses. */
+    AgentFields addTo(AgentFields fields) {
+        return fields.add(AgentFields.CODE, code)
+                .add(AgentFields.SIGNAL, signal)
+                .add(AgentFields.ERRNO, outOfMemory ? ENOMEM : 0);
+    }
+
     public static ExitStatus returned(int code) {
         return new ExitStatus(code, 0);
     }

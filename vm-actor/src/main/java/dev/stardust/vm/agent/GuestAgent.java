@@ -43,9 +43,11 @@ public final class GuestAgent implements AutoCloseable {
     private static final int MAX_METRICS = 256;
 
     private final AgentConnection connection;
+    private final boolean parks;
 
-    private GuestAgent(AgentConnection connection) {
+    private GuestAgent(AgentConnection connection, boolean parks) {
         this.connection = connection;
+        this.parks = parks;
     }
 
     /**
@@ -59,7 +61,7 @@ public final class GuestAgent implements AutoCloseable {
         connection.start("agent-" + name);
         return Handshake.greet(connection)
                 .orTimeout(timeoutMs, TimeUnit.MILLISECONDS)
-                .thenApply(greeted -> new GuestAgent(connection))
+                .thenApply(reply -> new GuestAgent(connection, AgentFields.number(reply, AgentFields.PARKS, 0) == 1))
                 .whenComplete((agent, failure) -> {
                     if (failure != null) {
                         connection.close();
@@ -327,6 +329,14 @@ public final class GuestAgent implements AutoCloseable {
 
     private CompletionStage<Void> done(int operation, AgentFields fields) {
         return ask(operation, fields).thenAccept(answer -> {});
+    }
+
+    AgentConnection connection() {
+        return connection;
+    }
+
+    boolean parks() {
+        return parks;
     }
 
     CompletableFuture<List<AgentFields.Field>> ask(int operation, AgentFields fields) {

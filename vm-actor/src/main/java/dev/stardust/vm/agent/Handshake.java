@@ -17,14 +17,15 @@ final class Handshake implements AgentConnection.Stream {
 
     private final AgentConnection connection;
     private final byte[] nonce = new byte[NONCE_BYTES];
-    private final CompletableFuture<Void> answered = new CompletableFuture<>();
+    private final CompletableFuture<List<AgentFields.Field>> answered = new CompletableFuture<>();
 
     private Handshake(AgentConnection connection) {
         this.connection = connection;
         RANDOM.nextBytes(nonce);
     }
 
-    static CompletableFuture<Void> greet(AgentConnection connection) {
+    /** Returns the fields of the agent's reply. */
+    static CompletableFuture<List<AgentFields.Field>> greet(AgentConnection connection) {
         Handshake greeting = new Handshake(connection);
         try {
             connection.greet(
@@ -50,7 +51,7 @@ final class Handshake implements AgentConnection.Stream {
                     fields.stream().anyMatch(f -> f.tag() == AgentFields.NONCE && Arrays.equals(f.bytes(), nonce));
             if (mine && AgentFields.number(fields, AgentFields.VERSION) == VERSION) {
                 connection.forget(0);
-                answered.complete(null);
+                answered.complete(fields);
             }
         }
     }

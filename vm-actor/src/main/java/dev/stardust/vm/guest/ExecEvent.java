@@ -20,6 +20,9 @@ public sealed interface ExecEvent {
     /** This many bytes of input were accepted. */
     record Accepted(int bytes) implements ExecEvent {}
 
+    /** The request had no effect, because the VM is migrating. It must be repeated on the VM's host. */
+    record Moving() implements ExecEvent {}
+
     /** The command has exited. */
     record Exited(int code) implements ExecEvent {}
 

@@ -3,6 +3,8 @@ package dev.stardust.vm.guest;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.AgentException;
+import dev.stardust.vm.agent.CommandParking;
+import dev.stardust.vm.agent.CommandParking.Unread;
 import dev.stardust.vm.agent.Execution;
 import dev.stardust.vm.agent.ExitStatus;
 import dev.stardust.vm.agent.GuestAgent;
@@ -17,6 +19,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -28,45 +31,76 @@ final class GuestSession implements OutputListener {
     /** Small enough for one cluster message (an Artery frame). */
     static final int MAX_PART_BYTES = 64 << 10;
 
-    private static final int MAX_PENDING_BYTES = 1 << 20;
+    /** The smallest flow control window, so that early input is sent as soon as the command starts. */
+    private static final int MAX_EARLY_BYTES = 256 << 10;
+
     private static final int MAX_EARLY = 1_000;
     private static final long LONGEST_WAIT_MS = 1_000;
 
-    /** Null to attach to the VM's main command. */
-    private final Supplier<GuestCommand> command;
+    private final SessionKey key;
+    private final BiFunction<GuestAgent, OutputListener, CompletionStage<Execution>> opener;
 
-    // Guarded by this.
-    private final ArrayDeque<Piece> pieces = new ArrayDeque<>();
-    private final List<Consumer<Execution>> early = new ArrayList<>();
-    private Execution execution;
-    private int fetchedEarly;
-    private CompletableFuture<ExecEvent> waiting;
-    private ExecEvent end;
-    private int pendingBytes;
-    private CompletableFuture<Void> inputSpace = CompletableFuture.completedFuture(null);
+    /** Completes when the command has started, or has failed to. */
+    private final CompletableFuture<Void> opened = new CompletableFuture<>();
+
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
-    private record Piece(byte[] bytes, boolean errors) {}
+    // Guarded by this.
+    private final ArrayDeque<Unread> pieces = new ArrayDeque<>();
+    private final List<Consumer<Execution>> early = new ArrayList<>();
+    private boolean hasAgent;
+    private Execution execution;
+    private int fetchedEarly;
+    private int writtenEarly;
+    private CompletableFuture<ExecEvent> waiting;
+    private ExecEvent end;
+    private CompletableFuture<Void> parking;
+    private boolean parked;
+    private String lossReason;
 
-    GuestSession(Supplier<GuestCommand> command) {
-        this.command = command;
+    private GuestSession(SessionKey key, BiFunction<GuestAgent, OutputListener, CompletionStage<Execution>> opener) {
+        this.key = key;
+        this.opener = opener;
     }
 
-    boolean isAttach() {
-        return command == null;
+    static GuestSession exec(String id, Supplier<GuestCommand> command) {
+        return new GuestSession(new SessionKey(id, false), (agent, output) -> agent.start(command.get(), output));
     }
 
-    /** Completes when the client has fetched the exit status or closed the session. */
+    static GuestSession attach(String id) {
+        return new GuestSession(new SessionKey(id, true), GuestAgent::attach);
+    }
+
+    /** Creates a session that continues one that is parked in the guest. */
+    static GuestSession parked(SessionKey key) {
+        GuestSession session =
+                new GuestSession(key, (agent, output) -> CommandParking.resume(agent, key.bytes(), output));
+        synchronized (session) {
+            session.hasAgent = true;
+            session.writtenEarly = MAX_EARLY_BYTES; // The command's input buffer may be full.
+        }
+        return session;
+    }
+
+    SessionKey key() {
+        return key;
+    }
+
+    /** Completes when the client has fetched the exit status or closed the session, or when it is parked. */
     CompletionStage<Void> closed() {
         return closed;
     }
 
     /** Starts the command, or attaches to it, as soon as the agent is available. */
     void begin(CompletionStage<GuestAgent> ready) {
-        ready.thenCompose(agent -> isAttach() ? agent.attach(this) : agent.start(command.get(), this))
-                .thenCompose(this::started)
-                .whenComplete((status, failure) ->
-                        end(failure == null ? new ExecEvent.Exited(status.code()) : failed(failure)));
+        ready.thenCompose(this::open).thenCompose(this::started).whenComplete(this::end);
+    }
+
+    private CompletionStage<Execution> open(GuestAgent agent) {
+        synchronized (this) {
+            hasAgent = true;
+        }
+        return opener.apply(agent, this);
     }
 
     private CompletionStage<ExitStatus> started(Execution begun) {
@@ -84,6 +118,7 @@ final class GuestSession implements OutputListener {
                 answer(new ExecEvent.Idle(true));
             }
         }
+        opened.complete(null);
         return begun.exit();
     }
 
@@ -102,24 +137,84 @@ final class GuestSession implements OutputListener {
         return new ExecEvent.Failed(code, Causes.text(failure));
     }
 
-    private synchronized void end(ExecEvent how) {
-        end = how;
-        pendingBytes = 0;
-        inputSpace.complete(null);
-        answer(null);
+    private void end(ExitStatus status, Throwable failure) {
+        synchronized (this) {
+            if (failure == null) {
+                end = new ExecEvent.Exited(status.code());
+            } else {
+                end = lossReason == null || execution == null ? failed(failure) : new ExecEvent.Failed(lossReason);
+            }
+            answer(null);
+        }
+        opened.complete(null);
+    }
+
+    /** Sets the error to report if the connection to the guest is lost; null restores the default. */
+    synchronized void explainLoss(String reason) {
+        lossReason = reason;
+    }
+
+    /**
+     * Moves the session's state into the guest and closes the session. The stage never fails. A session whose command
+     * has not been sent to the guest, or could not be started, stays on this host.
+     */
+    CompletionStage<Void> park(GuestAgent agent) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        synchronized (this) {
+            if (!hasAgent) {
+                return CompletableFuture.completedStage(null);
+            }
+            if (parking != null && !parking.isDone()) {
+                return parking;
+            }
+            parking = done;
+        }
+        var unused = opened.thenCompose(ready -> suspend(agent))
+                .thenCompose(this::returnOutput)
+                .whenComplete((result, failure) -> done.complete(null));
+        return done;
+    }
+
+    private CompletionStage<Execution> suspend(GuestAgent agent) {
+        Execution running;
+        synchronized (this) {
+            running = execution;
+        }
+        if (running == null) {
+            return CompletableFuture.failedStage(new IOException("the command has not started"));
+        }
+        return CommandParking.suspend(running, key.bytes()).exceptionallyCompose(over -> running.exit()
+                .thenCompose(status -> CommandParking.suspendExited(agent, status, key.bytes())));
+    }
+
+    /** The client is served up to this point. All input that was accepted is already on its way to the guest. */
+    private synchronized CompletionStage<Void> returnOutput(Execution suspended) {
+        if (closed.isDone()) {
+            suspended.kill();
+            return CompletableFuture.completedStage(null);
+        }
+        List<Unread> unread = new ArrayList<>();
+        while (!pieces.isEmpty()) {
+            unread.add(nextPart());
+        }
+        CompletionStage<Void> confirmed = CommandParking.park(suspended, unread);
+        parked = true;
+        answer(new ExecEvent.Moving());
+        closed.complete(null);
+        return confirmed;
     }
 
     @Override
     public void output(byte[] bytes) {
-        add(new Piece(bytes, false));
+        add(new Unread(bytes, false));
     }
 
     @Override
     public void errors(byte[] bytes) {
-        add(new Piece(bytes, true));
+        add(new Unread(bytes, true));
     }
 
-    private synchronized void add(Piece piece) {
+    private synchronized void add(Unread piece) {
         if (piece.bytes().length > 0) {
             pieces.add(piece);
             answer(null);
@@ -137,6 +232,9 @@ final class GuestSession implements OutputListener {
 
     /** Returns the command's output or exit status, or an empty part if nothing happens within a second. */
     synchronized CompletionStage<ExecEvent> fetch() {
+        if (parked) {
+            return CompletableFuture.completedFuture(new ExecEvent.Moving());
+        }
         answer(new ExecEvent.Idle(execution != null));
         if (!pieces.isEmpty() || end != null) {
             return CompletableFuture.completedFuture(next());
@@ -158,58 +256,70 @@ final class GuestSession implements OutputListener {
             closed.complete(null);
             return end;
         }
+        Unread part = nextPart();
+        if (execution == null) {
+            fetchedEarly += part.bytes().length;
+        } else {
+            execution.consumed(part.bytes().length);
+        }
+        boolean more = !pieces.isEmpty() && pieces.peek().errors() == part.errors();
+        return new ExecEvent.Output(part.bytes(), part.errors(), more);
+    }
+
+    /** Removes and joins the next pieces of one stream. */
+    private Unread nextPart() {
         boolean errors = pieces.peek().errors();
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         while (!pieces.isEmpty() && pieces.peek().errors() == errors && out.size() < MAX_PART_BYTES) {
-            Piece piece = pieces.poll();
+            Unread piece = pieces.poll();
             int n = Math.min(piece.bytes().length, MAX_PART_BYTES - out.size());
             out.write(piece.bytes(), 0, n);
             if (n < piece.bytes().length) {
-                pieces.addFirst(new Piece(Arrays.copyOfRange(piece.bytes(), n, piece.bytes().length), errors));
+                pieces.addFirst(new Unread(Arrays.copyOfRange(piece.bytes(), n, piece.bytes().length), errors));
             }
         }
-        if (execution == null) {
-            fetchedEarly += out.size();
-        } else {
-            execution.consumed(out.size());
-        }
-        boolean more = !pieces.isEmpty() && pieces.peek().errors() == errors;
-        return new ExecEvent.Output(out.toByteArray(), errors, more);
+        return new Unread(out.toByteArray(), errors);
     }
 
     /**
-     * Applies the input and reports how many bytes were accepted. If the input buffer is full, the response waits up to
-     * a second.
+     * Applies the input and reports how many bytes were accepted. Only input that the guest has room for is accepted,
+     * so that none is left on this host when the VM migrates. If the guest's input buffer is full, the response waits
+     * up to a second.
      */
     synchronized CompletionStage<ExecEvent> put(ExecInput input) {
+        if (parked) {
+            return CompletableFuture.completedFuture(new ExecEvent.Moving());
+        }
         if (input.columns() > 0 && input.rows() > 0) {
             whenStarted(running -> running.resize(new GuestCommand.TerminalSize(input.columns(), input.rows())));
         }
         if (input.signal() > 0) {
             whenStarted(running -> running.signal(input.signal()));
         }
-        int taken = pendingBytes < MAX_PENDING_BYTES ? input.bytes().length : 0;
+        int taken = accepts(input.bytes().length) ? input.bytes().length : 0;
         if (taken > 0) {
-            pendingBytes += taken;
-            whenStarted(running -> running.write(input.bytes()).thenRun(() -> wrote(taken)));
+            writtenEarly += execution == null && end == null ? taken : 0;
+            whenStarted(running -> running.write(input.bytes()));
         }
         if (input.end() && taken == input.bytes().length) {
             whenStarted(Execution::endInput);
         }
-        if (pendingBytes >= MAX_PENDING_BYTES && inputSpace.isDone()) {
-            inputSpace = new CompletableFuture<>();
+        if (input.bytes().length == 0 || accepts(MAX_PART_BYTES)) {
+            return CompletableFuture.completedFuture(new ExecEvent.Accepted(taken));
         }
-        return inputSpace
+        return (execution == null ? opened : execution.writable(MAX_PART_BYTES))
+                .toCompletableFuture()
                 .copy()
                 .completeOnTimeout(null, LONGEST_WAIT_MS, TimeUnit.MILLISECONDS)
                 .thenApply(done -> new ExecEvent.Accepted(taken));
     }
 
-    private synchronized void wrote(int bytes) {
-        pendingBytes = Math.max(0, pendingBytes - bytes);
-        if (pendingBytes < MAX_PENDING_BYTES) {
-            inputSpace.complete(null);
+    private boolean accepts(int bytes) {
+        if (execution != null) {
+            return execution.canWrite(bytes);
         }
+        // Half of the queue stays free for signals and the end of the input.
+        return end != null || (bytes <= MAX_EARLY_BYTES - writtenEarly && early.size() < MAX_EARLY / 2);
     }
 
     private void whenStarted(Consumer<Execution> action) {
@@ -223,10 +333,13 @@ final class GuestSession implements OutputListener {
         }
     }
 
-    /** Closes the session. */
-    void close() {
+    /** Closes the session. Returns false if it is too late for that, because the session has been parked. */
+    boolean close() {
         Execution running;
         synchronized (this) {
+            if (parked) {
+                return false;
+            }
             closed.complete(null);
             running = execution;
             answer(new ExecEvent.Failed("the session was closed"));
@@ -234,5 +347,6 @@ final class GuestSession implements OutputListener {
         if (running != null) {
             running.kill();
         }
+        return true;
     }
 }

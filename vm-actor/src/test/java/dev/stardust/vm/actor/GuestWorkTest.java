@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -7,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.agent.FakeAgent;
 import dev.stardust.vm.agent.TestAgent;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.guest.AgentConnector;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.guest.GuestAgentsTest;
@@ -24,6 +26,8 @@ import java.util.Random;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -41,6 +45,7 @@ class GuestWorkTest {
     private static final long LIMIT_S = 20;
     private static final long WAIT_MS = 20_000;
     private static final int PART = 64 << 10;
+    private static final int SIGCONT = 18;
 
     @TempDir
     static Path built;
@@ -56,6 +61,7 @@ class GuestWorkTest {
     private final AtomicLong aheadMs = new AtomicLong();
     private GuestWork guests;
     private Process agent;
+    private ResolvedSpec spec = GuestAgentsTest.spec(null);
 
     @BeforeAll
     static void build() throws Exception {
@@ -70,9 +76,13 @@ class GuestWorkTest {
                 .redirectErrorStream(true)
                 .redirectOutput(data.resolve("agent.log").toFile())
                 .start();
-        guests = new GuestWork(data, NO_BOOTS, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) + aheadMs.get());
+        guests = newHost();
         GuestAgentsTest.until("the agent listens", () -> ListeningSockets.has(socket));
-        guests.agents().vmRunning("web", GuestAgentsTest.spec(null), GuestAddresses.NONE);
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+    }
+
+    private GuestWork newHost() {
+        return new GuestWork(data, NO_BOOTS, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()) + aheadMs.get());
     }
 
     @AfterEach
@@ -202,6 +212,9 @@ class GuestWorkTest {
 
     @Test
     void closesIdleSessionAndKillsItsCommand() throws Exception {
+        begin("migrated", order(false, 0, "sh", "-c", "echo $$; exec sleep 1000"));
+        String migrated = line("migrated");
+        migrate();
         begin("s", order(false, 0, "sh", "-c", "echo $$; exec sleep 1000"));
         StringBuilder said = new StringBuilder();
         GuestAgentsTest.until(
@@ -211,7 +224,9 @@ class GuestWorkTest {
                         >= 0);
         long pid = Long.parseLong(said.toString().strip());
         assertTrue(ProcessHandle.of(pid).isPresent());
+        assertTrue(runs(migrated));
         aheadMs.set(61_000);
+        GuestAgentsTest.until("the migrated command is killed", () -> !runs(migrated));
         GuestAgentsTest.until("it is gone", () -> ProcessHandle.of(pid).isEmpty());
         assertTrue(fetch("s").error().contains("no session"));
     }
@@ -247,6 +262,184 @@ class GuestWorkTest {
             assertEquals("out", out.toString(StandardCharsets.UTF_8));
             assertEquals(5, part.code());
             await(seenOff);
+        }
+    }
+
+    /** Replaces the host. The agent sees what it sees in a migration: its connection closes, and another opens. */
+    private void arrive() throws Exception {
+        await(guests.agents().agent("web", false, WAIT_MS));
+        guests.migrations().left("web");
+        guests.close();
+        guests = newHost();
+        guests.migrations().incoming("web");
+        assertTrue(fetch("s").moving());
+        guests.migrations().settled("web");
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+    }
+
+    private void migrate() throws Exception {
+        await(guests.migrations().park("web"));
+        arrive();
+        awaitResumed();
+    }
+
+    private void awaitResumed() throws Exception {
+        GuestAgentsTest.until(
+                "the sessions have resumed", () -> !guests.migrations().isMoving("web"));
+    }
+
+    private String line(String id) throws Exception {
+        StringBuilder text = new StringBuilder();
+        GuestAgentsTest.until(
+                "the command prints a line",
+                () -> text.append(new String(fetch(id).data(), StandardCharsets.UTF_8))
+                                .indexOf("\n")
+                        >= 0);
+        return text.toString().strip();
+    }
+
+    private static boolean runs(String pid) {
+        return ProcessHandle.of(Long.parseLong(pid)).isPresent();
+    }
+
+    @Test
+    void busyCommandKeepsEveryByteAcrossMigrationsAndAborts() throws Exception {
+        byte[] input = new byte[160 * PART];
+        new Random(1).nextBytes(input);
+        begin("s", order(true, 0, "sh", "-c", "tee /dev/stderr; exit 7"));
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream errors = new ByteArrayOutputStream();
+        int sent = 0;
+        int migrations = 0;
+        GuestPart part = null;
+        for (int step = 1; ; step++) {
+            // The client stays far ahead with its input, so that there is unread data in both directions.
+            if (sent < input.length && sent - out.size() < 12 * PART) {
+                byte[] piece = Arrays.copyOfRange(input, sent, sent + PART);
+                boolean last = sent + PART == input.length;
+                sent += await(guests.sendInput("web", "s", new GuestInput(piece, last, 0, 0, 0, false)))
+                        .taken();
+            } else {
+                part = fetch("s");
+                (part.errors() ? errors : out).writeBytes(part.data());
+            }
+            if (part != null && part.ended()) {
+                break;
+            }
+            if (step % 100 == 50) {
+                await(guests.migrations().park("web"));
+                guests.migrations().settled("web");
+                awaitResumed();
+            } else if (step % 100 == 0) {
+                migrate();
+                migrations++;
+            }
+        }
+        assertEquals("", part.error());
+        assertEquals(7, part.code());
+        assertTrue(migrations >= 4, migrations + " migrations");
+        assertArrayEquals(input, out.toByteArray());
+        assertArrayEquals(input, errors.toByteArray());
+    }
+
+    @Test
+    void unreadInputAndItsEndSurviveMigration() throws Exception {
+        begin("s", order(true, 0, "sh", "-c", "echo $$; kill -STOP $$; wc -c"));
+        line("s");
+        int taken = 0;
+        for (int last = -1; last != 0; taken += last) {
+            last = await(guests.sendInput("web", "s", new GuestInput(new byte[PART], false, 0, 0, 0, false)))
+                    .taken();
+        }
+        migrate();
+        put("s", "", true, 0);
+        migrate();
+        put("s", "", false, SIGCONT);
+        assertEquals(taken + "\n", all("s", 0));
+    }
+
+    @Test
+    void unreadExitStatusSurvivesMigrationsInARow() throws Exception {
+        begin("s", order(true, 0, "sh", "-c", "echo $$; read x; echo $x; kill -TERM $$"));
+        String pid = line("s");
+        put("s", "last\n", false, 0);
+        GuestAgentsTest.until("the command has exited", () -> !runs(pid));
+        migrate();
+        await(guests.migrations().park("web"));
+        arrive();
+        migrate(); // This host may not have resumed the session yet.
+        assertEquals("last\n", all("s", 143));
+    }
+
+    @Test
+    void requestsForParkedSessionHaveNoEffectAndAreRedirected() throws Exception {
+        begin("s", order(true, 0, "cat"));
+        await(guests.migrations().park("web"));
+        assertTrue(put("s", "rejected", true, 9).moving());
+        assertTrue(await(guests.sendInput("web", "s", new GuestInput(new byte[0], false, 0, 0, 0, true)))
+                .moving());
+        assertTrue(guests.migrations().defersNew("web"));
+        guests.migrations().left("web");
+        assertTrue(fetch("s").moving());
+        aheadMs.set(121_000);
+        assertFalse(fetch("s").moving());
+        arrive();
+        awaitResumed();
+        put("s", "accepted", true, 0);
+        assertEquals("accepted", all("s", 0));
+    }
+
+    @Test
+    void lostConnectionKillsCommandAgainAfterAbortedMigration() throws Exception {
+        begin("s", order(false, 0, "sh", "-c", "echo $$; exec sleep 1000"));
+        String pid = line("s");
+        await(guests.migrations().park("web"));
+        guests.migrations().settled("web");
+        awaitResumed();
+        GuestAgentsTest.until("the session has resumed", () -> fetch("s").started());
+        guests.agents().vmStopped("web", "restored");
+        GuestAgentsTest.until("the command is killed", () -> !runs(pid));
+        assertTrue(fetch("s").error().contains("connection to the guest agent was closed"));
+    }
+
+    @Test
+    void attachedClientGetsOutputAndExitOfCommandThatExitsDuringMigration() throws Exception {
+        Path gate = data.resolve("gate");
+        String script = "echo $$; until [ -e " + gate + " ]; do sleep 0.01; done; seq 5000; exit 5";
+        spec = GuestAgentsTest.spec(
+                new Workload(List.of("sh", "-c", script), Map.of(), null, null, Map.of(), false, false, null));
+        migrate();
+        begin("s", order(false, 0));
+        String pid = line("s");
+        await(guests.migrations().park("web"));
+        Files.createFile(gate);
+        GuestAgentsTest.until("the command has exited", () -> !runs(pid));
+        arrive();
+        CompletionStage<Void> delivered = guests.exitDelivered("web");
+        awaitResumed();
+        assertFalse(delivered.toCompletableFuture().isDone());
+        assertEquals(IntStream.rangeClosed(1, 5000).mapToObj(n -> n + "\n").collect(Collectors.joining()), all("s", 5));
+        await(delivered);
+    }
+
+    @Test
+    void sessionWithOlderAgentReportsWhyItDidNotSurvive() throws Exception {
+        Path folder = Files.createDirectories(data.resolve("vms").resolve("job"));
+        try (FakeAgent older = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+            Workload work = new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null);
+            guests.agents().vmRunning("job", GuestAgentsTest.spec(work), GuestAddresses.NONE);
+            guests.openSession("job", "s", order(false, 0), WAIT_MS);
+            GuestAgentsTest.until("the client is attached", () -> await(guests.fetchOutput("job", "s"))
+                    .started());
+            await(guests.migrations().park("job"));
+            older.hangUp();
+            guests.migrations().left("job");
+            GuestPart part = await(guests.fetchOutput("job", "s"));
+            while (!part.ended()) {
+                part = await(guests.fetchOutput("job", "s"));
+            }
+            assertEquals(125, part.code());
+            assertTrue(part.error().contains("its guest agent is too old"), part.error());
         }
     }
 
