@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.bench.density.DensityCommand;
+import dev.stardust.chaos.bench.migrate.MigrateCommand;
 import dev.stardust.chaos.bench.network.NetworkCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;
 import dev.stardust.chaos.bench.vmm.VmmCommand;

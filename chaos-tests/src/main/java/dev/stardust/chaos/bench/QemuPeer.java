@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.ops.demo.LocalCluster;
@@ -10,8 +11,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** A standalone QEMU process that runs the test guest for comparison with Stardust. */
-final class QemuPeer implements AutoCloseable {
+/** A standalone QEMU process for comparison with Stardust. */
+public final class QemuPeer implements AutoCloseable {
     private static final int START_TIMEOUT_MS = 30_000;
 
     private final Process process;
@@ -53,7 +54,7 @@ final class QemuPeer implements AutoCloseable {
     }
 
     /** Starts QEMU with the given arguments and connects to its monitor. */
-    static QemuPeer start(Path folder, String name, List<String> words) throws IOException {
+    public static QemuPeer start(Path folder, String name, List<String> words) throws IOException {
         Path socket = folder.resolve(name + ".sock");
         Path log = folder.resolve(name + ".out");
         List<String> command = new ArrayList<>(words);
@@ -98,12 +99,24 @@ final class QemuPeer implements AutoCloseable {
         }
     }
 
-    com.fasterxml.jackson.databind.JsonNode execute(String command, Map<String, Object> arguments) throws IOException {
+    /** See {@link Qmp#execute}. */
+    public JsonNode execute(String command, Map<String, Object> arguments) throws IOException {
         requireAlive();
         return qmp.execute(command, arguments);
     }
 
-    long timeOf(String event) throws IOException {
+    /** See {@link Qmp#awaitEvent}. */
+    public boolean awaitEvent(String event, long timeoutMs) throws IOException {
+        return qmp.awaitEvent(event, timeoutMs);
+    }
+
+    /** Discards the events so far. */
+    public void clearEvents() throws IOException {
+        qmp.clearEvents();
+    }
+
+    /** See {@link Qmp#timeOf}. */
+    public long timeOf(String event) throws IOException {
         return qmp.timeOf(event);
     }
 

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * A client for the QEMU Machine Protocol (QMP). It runs one command at a time and records the timestamps of events. Not
@@ -73,26 +74,45 @@ public final class Qmp implements AutoCloseable {
         return eventsUs.get(event);
     }
 
-    private JsonNode receive(String... keys) throws IOException {
-        long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ANSWER_TIMEOUT_MS);
-        while (true) {
-            for (JsonNode message = lines.poll(); message != null; message = lines.poll()) {
-                if (message.has("event")) {
-                    JsonNode time = message.path("timestamp");
-                    eventsUs.put(
-                            message.path("event").asText(),
-                            TimeUnit.SECONDS.toMicros(time.path("seconds").asLong())
-                                    + time.path("microseconds").asLong());
-                }
-                for (String key : keys) {
-                    if (message.has(key)) {
-                        return message;
-                    }
-                }
+    /**
+     * Waits for an event, unless it has already arrived.
+     *
+     * @param event the event's type, optionally followed by a space and its {@code status}
+     * @return false after the timeout
+     */
+    boolean awaitEvent(String event, long timeoutMs) throws IOException {
+        long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
+        while (!eventsUs.containsKey(event)) {
+            if (next(endNs) == null) {
+                return false;
             }
-            long leftMs = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());
+        }
+        return true;
+    }
+
+    void clearEvents() throws IOException {
+        // The response follows all events that are still unread.
+        execute("query-status", Map.of());
+        eventsUs.clear();
+    }
+
+    private JsonNode receive(String... keys) throws IOException {
+        long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ANSWER_TIMEOUT_MS);
+        for (JsonNode message = next(endNs); message != null; message = next(endNs)) {
+            if (Stream.of(keys).anyMatch(message::has)) {
+                return message;
+            }
+        }
+        throw new IOException("QEMU did not respond within " + ANSWER_TIMEOUT_MS / 1000 + " s");
+    }
+
+    /** Returns the next message, or null at the deadline. */
+    private JsonNode next(long endNs) throws IOException {
+        JsonNode message = lines.poll();
+        for (; message == null; message = lines.poll()) {
+            long leftMs = TimeUnit.NANOSECONDS.toMillis(endNs - System.nanoTime());
             if (leftMs <= 0) {
-                throw new IOException("QEMU did not respond within " + ANSWER_TIMEOUT_MS / 1000 + " s");
+                return null;
             }
             selector.select(leftMs);
             selector.selectedKeys().clear();
@@ -102,6 +122,17 @@ public final class Qmp implements AutoCloseable {
             }
             lines.accept(in.flip());
         }
+        if (message.has("event")) {
+            JsonNode time = message.path("timestamp");
+            long us = TimeUnit.SECONDS.toMicros(time.path("seconds").asLong())
+                    + time.path("microseconds").asLong();
+            String event = message.path("event").asText();
+            eventsUs.put(event, us);
+            if (message.path("data").has("status")) {
+                eventsUs.put(event + " " + message.path("data").path("status").asText(), us);
+            }
+        }
+        return message;
     }
 
     @Override

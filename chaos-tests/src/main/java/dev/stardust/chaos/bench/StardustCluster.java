@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 
 /**
  * The cluster for the migration benchmark: three nodes, each in its own network namespace. VMs migrate between the
@@ -33,13 +34,14 @@ final class StardustCluster implements AutoCloseable {
      *
      * @param folder an empty directory
      * @param hosts three namespaces
+     * @param version converts a node's command line for the version to run
      */
-    StardustCluster(Path folder, List<Namespace> hosts) throws IOException {
+    StardustCluster(Path folder, List<Namespace> hosts, UnaryOperator<List<String>> version) throws IOException {
         this.cluster = new LocalCluster(folder);
         this.hosts = List.copyOf(hosts);
         for (int n = 0; n < NODES; n++) {
             Namespace host = hosts.get(n);
-            cluster.add("node-" + (n + 1), host.address(), PORT_BASE, host::wrap);
+            cluster.add("node-" + (n + 1), host.address(), PORT_BASE, command -> host.wrap(version.apply(command)));
         }
     }
 

@@ -52,7 +52,7 @@ public record LabCache(Path folder) {
     }
 
     /** A digest of texts and of the files' names and contents, for the name of an entry. */
-    static String digest(List<String> texts, List<Path> files) throws IOException {
+    public static String digest(List<String> texts, List<Path> files) throws IOException {
         try {
             MessageDigest sha = MessageDigest.getInstance("SHA-256");
             for (String text : texts) {

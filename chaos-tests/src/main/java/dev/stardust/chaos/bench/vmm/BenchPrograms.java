@@ -7,13 +7,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Compiles the C and assembly programs in {@code benchmarks/}. */
-final class BenchPrograms {
+public final class BenchPrograms {
     private static final int BUILD_TIMEOUT_S = 60;
 
     private BenchPrograms() {}
 
     /** Compiles {@code benchmarks/NAME/NAME.c}. */
-    static Path program(String name, Path folder, String... more) {
+    public static Path program(String name, Path folder, String... more) {
         return build(name, ".c", folder.resolve(name), List.of(more));
     }
 

@@ -1,0 +1,132 @@
+package dev.stardust.chaos.bench.migrate;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.chaos.bench.QemuPause;
+import dev.stardust.chaos.bench.migrate.Move.Phase;
+import dev.stardust.chaos.net.Network.Namespace;
+import dev.stardust.chaos.net.ShapedLink;
+import dev.stardust.ops.build.CloudKernel;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.resource.Vms.Migration;
+import dev.stardust.ops.resource.Vms.Round;
+import dev.stardust.vm.worker.FileTree;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/** A cluster of two nodes with default settings, one at each end of a shaped link. */
+final class LinkedNodes {
+    static final String FIRST = "node-1";
+    static final String SECOND = "node-2";
+
+    private static final int PORT_BASE = 7700;
+    private static final int START_TIMEOUT_MS = 180_000;
+    private static final ObjectMapper JSON =
+            new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+
+    private final ShapedLink link;
+    private final LocalCluster cluster;
+
+    /** Starts the nodes and imports Debian's kernel. */
+    LinkedNodes(LinkedHosts hosts) throws IOException {
+        link = hosts.link();
+        cluster = hosts.teardown().add(new LocalCluster(hosts.directory(), List.of()));
+        add(FIRST, link.first());
+        add(SECOND, link.second());
+        cluster.form(START_TIMEOUT_MS);
+        run("kernel import " + CloudKernel.newest().download());
+    }
+
+    private void add(String name, Namespace host) {
+        cluster.add(name, host.address(), PORT_BASE, host::wrap);
+    }
+
+    /** Runs a Stardust command whose arguments contain no spaces, and returns its output. */
+    String run(String command) {
+        return new InProcessCli(cluster, cluster.member(FIRST)).run(command.split(" "));
+    }
+
+    JsonNode get(String path) {
+        return cluster.client(cluster.member(FIRST)).get(path);
+    }
+
+    /** Measures a command that moves a volume or a stopped VM. */
+    LinkMeter.Cost measure(String command) throws IOException {
+        LinkMeter meter = new LinkMeter(link);
+        run(command);
+        return meter.stop();
+    }
+
+    /** Migrates a running VM to the other node. */
+    Move migrate(String vm, String... options) throws IOException {
+        JsonNode before = get("/vms/" + vm);
+        Member source = cluster.member(before.path("host").asText());
+        Member target = cluster.member(source.name().equals(FIRST) ? SECOND : FIRST);
+        List<Path> sourceLogs = keepWorkerLogs(source);
+        LinkMeter meter = new LinkMeter(link);
+        String output = run("migrate " + vm + " -o json --to " + target.name() + " " + String.join(" ", options));
+        LinkMeter.Cost cost = meter.stop();
+        Migration result = result(output);
+        boolean onQemu = before.path("hypervisor").asText().startsWith("qemu");
+        long pauseUs = onQemu ? QemuPause.us(vm, sourceLogs, target) : result.pausedUs();
+        return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()));
+    }
+
+    /** Creates hard links, because a worker may exit when its last VM has left. */
+    private List<Path> keepWorkerLogs(Member node) throws IOException {
+        Path directory = Files.createTempDirectory(cluster.folder(), "logs-");
+        List<Path> links = new ArrayList<>();
+        for (Path log : QemuPause.workerLogs(node)) {
+            links.add(Files.createLink(directory.resolve("log-" + links.size()), log));
+        }
+        return links;
+    }
+
+    /** The command prints each round, and then the result. */
+    private static Migration result(String output) throws IOException {
+        try (MappingIterator<JsonNode> values = JSON.readerFor(JsonNode.class).readValues(output)) {
+            List<JsonNode> all = values.readAll();
+            return JSON.treeToValue(all.get(all.size() - 1), Migration.class);
+        }
+    }
+
+    static List<Phase> phases(Migration result, long totalMs) {
+        List<Round> rounds = result.rounds();
+        List<Phase> phases = new ArrayList<>();
+        addPhase(phases, "first round", rounds, round -> round.round() == 1 && !round.isFinal());
+        addPhase(phases, "later rounds", rounds, round -> round.round() > 1 && !round.isFinal());
+        addPhase(phases, "final round", rounds, Round::isFinal);
+        phases.add(new Phase(
+                "before and after the rounds",
+                totalMs - phases.stream().mapToLong(Phase::ms).sum(),
+                result.bytes() - phases.stream().mapToLong(Phase::bytes).sum()));
+        return phases;
+    }
+
+    private static void addPhase(List<Phase> phases, String name, List<Round> all, Predicate<Round> selection) {
+        List<Round> rounds = all.stream().filter(selection).toList();
+        if (!rounds.isEmpty()) {
+            phases.add(new Phase(
+                    name + ": " + (rounds.size() > 1 ? rounds.size() + " rounds, " : "")
+                            + rounds.stream().mapToLong(Round::sent).sum() + " pages, "
+                            + rounds.stream().mapToLong(Round::diskBlocks).sum() + " disk blocks",
+                    rounds.stream().mapToLong(Round::ms).sum(),
+                    rounds.stream().mapToLong(Round::bytes).sum()));
+        }
+    }
+
+    /** Deletes the memory that VMs have left on both hosts. */
+    void clearMigrationCaches() throws IOException {
+        for (Member node : cluster.members()) {
+            FileTree.delete(node.data().resolve("moved"));
+        }
+    }
+}

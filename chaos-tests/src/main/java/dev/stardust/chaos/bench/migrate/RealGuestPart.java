@@ -1,0 +1,201 @@
+package dev.stardust.chaos.bench.migrate;
+
+import dev.stardust.chaos.net.ShapedLink.Shape;
+import dev.stardust.chaos.report.Report;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Locale;
+import java.util.LongSummaryStatistics;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
+/** Migrates the Debian guest while it serves a client, with Stardust and with each setting of QEMU. */
+final class RealGuestPart {
+    /** How long the guest serves its client before each move. */
+    private static final int SERVE_MS = 10_000;
+
+    private static final long QEMU_LIMIT_MS = 900_000;
+    private static final String IMAGE = "databases";
+    private static final String VM = "db";
+    private static final String PORTS =
+            "-p %1$d:%1$d -p %2$d:%2$d".formatted(DatabaseClient.REDIS_PORT, DatabaseClient.POSTGRES_PORT);
+
+    private final GuestImage image;
+    private final Set<Row> rows;
+    private final int downtimeMs;
+    private final RealGuestResults results = new RealGuestResults();
+    private final List<String> remarks = new ArrayList<>();
+    private final LongSummaryStatistics usedMemoryMib = new LongSummaryStatistics();
+    private boolean stardustFailed;
+
+    /** @param downtimeMs QEMU's downtime limit */
+    RealGuestPart(GuestImage image, Set<Row> rows, int downtimeMs) {
+        this.image = image;
+        this.rows = rows;
+        this.downtimeMs = downtimeMs;
+    }
+
+    /** Returns whether all of Stardust's moves succeeded. A failure of QEMU is only reported. */
+    boolean measure(int rounds, boolean withStardust, boolean withQemu, Report report) {
+        List<Row> gigabit =
+                rows.stream().filter(row -> row != Row.LONG_DISTANCE).toList();
+        List<Row> longDistance =
+                rows.stream().filter(row -> row == Row.LONG_DISTANCE).toList();
+        for (int round = 0; round < rounds; round++) {
+            for (List<Row> group : List.of(gigabit, longDistance)) {
+                if (!group.isEmpty() && withStardust) {
+                    measureStardust(group);
+                }
+                if (!group.isEmpty() && withQemu) {
+                    measureQemu(group);
+                }
+            }
+        }
+        report.add("### Debian with Redis and PostgreSQL");
+        report.add("The guest has " + image.memoryMib() + " MiB of memory and " + image.textMib() + " MiB of text."
+                + (usedMemoryMib.getCount() == 0
+                        ? ""
+                        : " It used " + usedMemoryMib.getMin() + " to " + usedMemoryMib.getMax() + " MiB.")
+                + (withQemu ? " QEMU's downtime limit is " + downtimeMs + " ms." : "")
+                + " docs/internals/performance.md describes the method.");
+        report.add(results.figures());
+        if (withStardust && withQemu) {
+            report.add(results.comparison());
+        }
+        report.add(results.profile());
+        if (!remarks.isEmpty()) {
+            report.add("- " + String.join("\n- ", remarks));
+        }
+        return !stardustFailed;
+    }
+
+    private static Shape shape(List<Row> group) {
+        return group.contains(Row.LONG_DISTANCE) ? Shape.LONG_DISTANCE : Shape.GIGABIT;
+    }
+
+    /** Uses a new cluster, so that the target of the first move has only the image. */
+    private void measureStardust(List<Row> group) {
+        Row current = group.get(0);
+        System.out.println("Starting two nodes and a guest for the row '" + current.label + "'");
+        try (LinkedHosts hosts = LinkedHosts.create(shape(group))) {
+            LinkedNodes nodes = new LinkedNodes(hosts);
+            nodes.run("image import --boot --name " + IMAGE + " " + image.disk());
+            String create = "run -d --host " + LinkedNodes.FIRST + " " + PORTS + " --name ";
+            nodes.run(create + VM + " --memory " + image.memoryMib() + "MiB " + IMAGE + " " + GuestImage.COMMAND);
+            DatabaseClient client = hosts.teardown().add(new DatabaseClient(hosts.link(), image));
+            for (Row row : group) {
+                current = row;
+                if (row == Row.RETURN && !group.contains(Row.FIRST)) {
+                    nodes.migrate(VM);
+                }
+                String vm = row == Row.CLONE ? "clone" : VM;
+                if (row == Row.CLONE) {
+                    nodes.run("snapshot create " + VM + " --name origin");
+                    nodes.run("rm --force " + VM);
+                    nodes.clearMigrationCaches();
+                    nodes.run(create + vm + " --from origin");
+                }
+                LinkMeter.awaitQuiet(hosts.link());
+                move(client, List.of(row), RealGuestResults.STARDUST, () -> Optional.of(nodes.migrate(vm)));
+            }
+        } catch (IOException | RuntimeException e) {
+            stardustFailed = true;
+            remark(current.label + ": Stardust FAILED, and its later rows on this link were not run: "
+                    + e.getMessage());
+        }
+    }
+
+    /** A return and a clone are the same for QEMU: the target has an older disk, but it cannot reuse any memory. */
+    private void measureQemu(List<Row> group) {
+        Deque<QemuRun> runs = new ArrayDeque<>();
+        for (boolean hasDisk : List.of(false, true)) {
+            List<Row> served = group.stream()
+                    .filter(row -> hasDisk == (row == Row.RETURN || row == Row.CLONE))
+                    .toList();
+            if (!served.isEmpty()) {
+                Stream.of(QemuSetting.values()).forEach(setting -> runs.add(new QemuRun(served, setting, hasDisk)));
+            }
+        }
+        long limitMs = QEMU_LIMIT_MS;
+        // A failure may damage the guest, so the remaining runs get a new one.
+        while (!runs.isEmpty()) {
+            System.out.println("Starting a guest on QEMU for the row '"
+                    + runs.getFirst().rows.get(0).label + "'");
+            try (LinkedHosts hosts = LinkedHosts.create(shape(group))) {
+                QemuGuest guest = new QemuGuest(hosts, image, downtimeMs);
+                DatabaseClient client = hosts.teardown().add(new DatabaseClient(hosts.link(), image));
+                for (; !runs.isEmpty(); runs.removeFirst()) {
+                    limitMs = migrate(guest, client, runs.getFirst(), limitMs);
+                }
+            } catch (IOException | RuntimeException e) {
+                remark(runs.removeFirst().label() + " FAILED: " + e.getMessage());
+            }
+        }
+    }
+
+    private record QemuRun(List<Row> rows, QemuSetting setting, boolean targetHasDisk) {
+        String label() {
+            return rows.get(0).label + ": " + setting.label();
+        }
+    }
+
+    /** Returns the time limit for the next run. Where only the time counts, a slower setting need not finish. */
+    private long migrate(QemuGuest guest, DatabaseClient client, QemuRun run, long limitMs) throws IOException {
+        if (run.targetHasDisk) {
+            guest.shareSnapshot();
+        }
+        Optional<Move> move = move(client, run.rows, run.setting.label(), () -> guest.migrate(run.setting, limitMs));
+        if (move.isEmpty()) {
+            remark(run.label() + " was cancelled after " + limitMs / 1000 + " s"
+                    + (limitMs < QEMU_LIMIT_MS ? ", when it was already slower than another setting." : "."));
+        }
+        return move.isEmpty() || run.rows.get(0).comparesBytes
+                ? limitMs
+                : move.get().cost().ms();
+    }
+
+    private interface Migrator {
+        /** Returns nothing if the migration was cancelled. */
+        Optional<Move> migrate() throws IOException;
+    }
+
+    /** Migrates the guest under load, and records the move if the guest's data is intact afterwards. */
+    private Optional<Move> move(DatabaseClient client, List<Row> served, String subject, Migrator migrator)
+            throws IOException {
+        client.startLoad();
+        LinkMeter.sleep(SERVE_MS);
+        int stepsBefore = client.steps();
+        Optional<Move> result = migrator.migrate();
+        int steps = client.steps() - stepsBefore;
+        client.stopLoad();
+        if (result.isPresent()) {
+            long startNs = System.nanoTime();
+            client.verify();
+            long verifyS = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs);
+            usedMemoryMib.accept(client.usedMemoryMib());
+            Move move = result.get();
+            served.forEach(row -> results.add(row, subject, move));
+            System.out.printf(
+                    Locale.ROOT,
+                    "%s: %s: %.1f s, %.1f MB, paused for %.0f ms, %d client steps meanwhile, verified in %d s%n",
+                    served.get(0).label,
+                    subject,
+                    move.cost().ms() / 1e3,
+                    move.cost().wireBytes() / 1e6,
+                    move.pauseMs(),
+                    steps,
+                    verifyS);
+        }
+        return result;
+    }
+
+    private void remark(String text) {
+        System.out.println(text);
+        remarks.add(text);
+    }
+}

@@ -1,0 +1,21 @@
+package dev.stardust.chaos.bench.migrate;
+
+/** A situation in which Stardust is compared with QEMU, and the highest acceptable ratios to QEMU. */
+enum Row {
+    FIRST("1 Gbit/s, first move", 1.0, true),
+    RETURN("1 Gbit/s, return", 0.5, true),
+    CLONE("1 Gbit/s, clone", 0.5, true),
+    LONG_DISTANCE("100 Mbit/s, 50 ms, 0.1% loss", 1.0, false);
+
+    final String label;
+    final double maxRatio;
+
+    /** Whether the ratio applies to the bytes as well as to the time. */
+    final boolean comparesBytes;
+
+    Row(String label, double maxRatio, boolean comparesBytes) {
+        this.label = label;
+        this.maxRatio = maxRatio;
+        this.comparesBytes = comparesBytes;
+    }
+}
