@@ -65,7 +65,7 @@ class MoveAnythingTest {
 
     private void startGuest(String vm) throws Exception {
         String args = "fill_mib=16 random_pct=100 rate_mibs=0 disk_read=0 hb_ms=200";
-        cli().run("run", "--name", vm, "--memory", "32MiB", "--host", "node-2", "--args", args)
+        cli().run("run", "--name", vm, "--memory", "128MiB", "--host", "node-2", "--args", args)
                 .ok();
         LocalCluster.await(vm + " runs", Operator.LIMIT_MS, () -> beats(vm) > 0);
     }
@@ -96,7 +96,7 @@ class MoveAnythingTest {
             user.type("volume move shared").refused(4, "attached to reader-1, reader-2");
             String plan = user.out("drain node-2 --dry-run");
             for (String line : List.of(
-                    "vm +running +live +node-1 +3\\d.*",
+                    "vm +running +live +node-1 +\\d\\d(\\.\\d)? MiB .*",
                     "vm +stopped +offline +node-1 .* MiB .*",
                     "vm +reader-2 +restart +node-1 .*",
                     "volume +unused +offline +node-1 .*")) {
@@ -186,7 +186,12 @@ class MoveAnythingTest {
             user.out("sleep paused");
             assertTrue(user.out("migrate paused --to node-2").contains("paused is sleeping on node-2: "));
             user.type("migrate paused --restart").refused(6, "it is sleeping");
+            String waking = slowMove("paused");
             user.out("wake paused");
+            user.await(waking, "state", "done");
+            assertContinues("paused", beats("paused"));
+            assertAt("paused", "node-3", "running");
+            user.out("migrate paused --to node-2");
             assertTrue(user.out("migrate paused --restart").matches("(?s).*paused runs on node-[13]: .*, restarted\n"));
         }
     }

@@ -95,13 +95,19 @@ class PortableVolumeTest {
         pair.nodes().awaitState(pair.second(), "member", PortableNodes.LIMIT_MS);
         pair.awaitState("holder", "running");
         once("one:/data", "true").refused(125, "volume one is in use", "holder");
+        pair.shell("holder", "echo kept >/data/file");
         pair.cli().run("stop", "holder").ok();
         hold("reader", "one:/data:ro", pair.second());
-        pair.cli().run("migrate", "reader", "--to", pair.first().name()).refused(6, "one is read-only");
         once("one:/data:ro", "ls /data").ok();
         pair.cli().run("start", "holder").refused(4, "volume one is in use", "reader");
-        String moved = pair.cli().runLong("migrate", "reader", "--restart").ok().out();
+        String boot = pair.shell("reader", "cat /proc/sys/kernel/random/boot_id");
+        String moved = pair.cli().runLong("migrate", "reader").ok().out();
         assertTrue(moved.contains("reader runs on " + pair.first().name() + ", together with holder: "), moved);
+        assertEquals(
+                boot + "kept\n",
+                pair.shell(
+                        "reader", "echo 3 >/proc/sys/vm/drop_caches; cat /proc/sys/kernel/random/boot_id /data/file"));
+        pair.cli().runLong("migrate", "reader", "--restart").ok();
         assertEquals("stopped", pair.vm("holder").path("state").asText());
         pair.remove("reader");
         pair.remove("holder");
@@ -141,13 +147,18 @@ class PortableVolumeTest {
         assertEquals(
                 "books was reset to 1; its previous contents are saved as books@2\n",
                 cli.run("volume", "reset", "books", "--to", "1").ok().out());
+        hold("reader", "books:/data:ro", pair.first());
+        String moved = cli.runLong("migrate", "reader").ok().out();
+        assertTrue(moved.matches("(?s).*reader runs on node-2, together with writer: .*, paused for .*"), moved);
+        assertEquals("not synced\n", pair.shell("reader", "cat /data/fact"));
+        pair.remove("reader");
         cli.run("start", "writer").ok();
         assertEquals(
                 "not synced\n1\n",
                 pair.shell("writer", "cat /data/fact; df -m /data | awk 'NR == 2 { print ($2 > 900) }'"));
         pair.remove("writer");
 
-        cli.run("volume", "clone", "books@2", "far", "--host", pair.second().name())
+        cli.run("volume", "clone", "books@2", "far", "--host", pair.first().name())
                 .ok();
         cli.run("volume", "reset", "--forget", "books").ok();
         cli.run("volume", "rm", "books@1", "books@2").ok();

@@ -121,6 +121,11 @@ public final class MachineDisk implements Volume {
         }
     }
 
+    /** Whether the disk was opened for writing. */
+    public boolean isWritable() {
+        return use == Use.WRITE;
+    }
+
     private void open() throws IOException {
         ExtentMap map = ExtentMap.open(files.extents(files.ground()));
         ground = new OverlaidVolume(grounds.open(map));

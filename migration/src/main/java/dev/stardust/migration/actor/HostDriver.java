@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -64,6 +65,12 @@ public final class HostDriver implements WorkerDriver {
     /** Sets whether paused and sleeping VMs migrate in that state, which all nodes must support. Call before use. */
     public HostDriver keepingSuspended(BooleanSupplier allowed) {
         copies.keepsSuspended = allowed;
+        return this;
+    }
+
+    /** Sets how to find out that a user has woken a sleeping VM during its migration. Call before use. */
+    public HostDriver keepingAwake(Function<String, CompletionStage<Boolean>> wasWoken) {
+        copies.wasWoken = wasWoken;
         return this;
     }
 

@@ -60,6 +60,7 @@ final class LocalVms {
     boolean encrypts;
     BooleanSupplier takesOver = () -> false;
     BooleanSupplier keepsSuspended = () -> false;
+    Function<String, CompletionStage<Boolean>> wasWoken = vm -> CompletableFuture.completedStage(false);
     Runnable beforeStream = () -> {};
     Optional<MovingVolumes> volumes = Optional.empty();
     Optional<PageOffers> offers = Optional.empty();
@@ -172,18 +173,21 @@ final class LocalVms {
                 .thenAccept(VmReply::orThrow);
     }
 
-    /** Puts a VM that woke for its migration back to sleep, in the background. A VM with open connections stays awake, and so does one that only waited for memory. */
+    /** Puts a VM that woke for its migration back to sleep, in the background. A VM with open connections stays awake, and so does one that only waited for memory, or that a user has woken. */
     void sleepAgain(String vm, VmRecord.Suspended before) {
         if (before != null
                 && before.state() == VmState.SLEEPING
                 && before.reasonCode() != ReasonCode.WAITING_FOR_MEMORY) {
             SleepRequest.Reason why = new SleepRequest.Reason(before.reason(), before.reasonCode());
-            var unused = SLEEP_AGAIN.repeatUntil(VmReply::ok, () -> {
-                CompletableFuture<VmReply> asleep = new CompletableFuture<>();
-                host.tell(new SleepRequest.Sleep(vm, why, asleep::complete));
-                return asleep;
-            });
+            var unused = SLEEP_AGAIN.repeatUntil(VmReply::ok, () -> wasWoken.apply(vm)
+                    .thenCompose(woken -> woken ? CompletableFuture.completedStage(VmReply.done(vm)) : sleep(vm, why)));
         }
+    }
+
+    private CompletionStage<VmReply> sleep(String vm, SleepRequest.Reason why) {
+        CompletableFuture<VmReply> asleep = new CompletableFuture<>();
+        host.tell(new SleepRequest.Sleep(vm, why, asleep::complete));
+        return asleep;
     }
 
     /** Applies a lifecycle event. Fails if the event is not valid in the VM's current state. */

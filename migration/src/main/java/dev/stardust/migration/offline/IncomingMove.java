@@ -45,6 +45,7 @@ final class IncomingMove extends MoveSide {
         OfflineMoves.Offer offer = Json.read(offerJson, OfflineMoves.Offer.class);
         validate(offer);
         parts = offer.parts();
+        host.data().requireSpace(parts);
         hold.takeIncoming(offer.records());
         resources.add(this::closePart);
         StreamReceiver stream =

@@ -21,6 +21,7 @@ import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.memory.MemoryMeter;
 import java.io.IOException;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -62,6 +63,7 @@ public final class OfflineMoves {
             LocalVmHost vms,
             ActorRef<HostActor.Command> actor,
             MovedData data,
+            Supplier<MemoryMeter.Sample> memory,
             Supplier<StreamTransport> streams) {}
 
     /**
@@ -83,8 +85,17 @@ public final class OfflineMoves {
     public record Measure(List<String> vms, List<String> volumes, ActorRef<Sizes> replyTo)
             implements Command, ClusterMessage {}
 
-    /** The bytes that a move would read, by VM and by volume. One that could not be measured is missing. */
-    public record Sizes(Map<String, Long> vms, Map<String, Long> volumes) implements ClusterMessage {}
+    /**
+     * The bytes that a move would read, by VM and by volume. One that could not be measured is missing.
+     *
+     * @param memory the host memory that each running VM uses
+     */
+    public record Sizes(Map<String, Long> vms, Map<String, Long> volumes, Map<String, Long> memory)
+            implements ClusterMessage {
+        public Sizes {
+            memory = memory == null ? Map.of() : memory; // Older nodes do not send this field.
+        }
+    }
 
     /** The VMs of a move, and the parts that its stream carries, in order. */
     record Offer(List<VmRecord> records, List<MovedData.Part> parts) {}
@@ -141,7 +152,9 @@ public final class OfflineMoves {
     }
 
     private Sizes measure(Measure request) {
-        Sizes sizes = new Sizes(new TreeMap<>(), new TreeMap<>());
+        Sizes sizes = new Sizes(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
+        host.memory().get().vms().forEach((vm, used) -> sizes.memory()
+                .put(vm, used.privateBytes() + used.sharedBytes()));
         request.vms().forEach(vm -> bytesOf(List.of(vm), List.of())
                 .ifPresent(bytes -> sizes.vms().put(vm, bytes)));
         request.volumes().forEach(volume -> bytesOf(List.of(), List.of(volume))

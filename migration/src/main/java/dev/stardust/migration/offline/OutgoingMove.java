@@ -180,8 +180,10 @@ final class OutgoingMove extends MoveSide {
                         + (move.why() == null ? "" : ", " + move.why())
                 : "was not moved to " + targetName + ": " + (failure.isEmpty() ? OfflineMoves.CANCELLED : failure);
         move.vms().keySet().forEach(vm -> host.events().addForVm(vm, now.idOf(vm), text));
-        if (move.vms().isEmpty()) {
-            host.events().add("volume", move.volumes().get(0), text);
+        if (move.onlyVolumes()) {
+            String event =
+                    arrived && move.copies() ? "was copied to " + targetName + " for the VMs that read it" : text;
+            move.volumes().forEach(volume -> host.events().add("volume", volume, event));
         }
         rounds.forEach(round -> Measurements.count(Measurements.Counted.MIGRATION_BYTES, round.wireBytes()));
     }

@@ -37,7 +37,9 @@ final class SourceDisks implements AutoCloseable {
 
     /** Returns the volume of a writable disk; otherwise null. */
     static MachineDisk writable(BlockBackend backend) {
-        return backend instanceof VolumeBlockBackend b && b.volume() instanceof MachineDisk disk ? disk : null;
+        return backend instanceof VolumeBlockBackend b && b.volume() instanceof MachineDisk disk && disk.isWritable()
+                ? disk
+                : null;
     }
 
     /** Adds the blocks written since the last call, and returns the total number of pending blocks. */

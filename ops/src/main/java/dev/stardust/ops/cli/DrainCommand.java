@@ -45,7 +45,7 @@ final class DrainCommand extends ResultCommand<Object> {
     @Option(
             names = {"-w", "--watch"},
             description =
-                    "Wait until all movable VMs and volumes have left. Exit with code 6 if a running VM cannot move, or a move keeps failing.")
+                    "Wait until all movable VMs and volumes have left. Exit with code 6 if a running VM cannot move or fails on its target, or a move keeps failing.")
     private boolean watch;
 
     @Option(
@@ -68,11 +68,12 @@ final class DrainCommand extends ResultCommand<Object> {
                     PlannedMove[].class);
         }
         Integer seconds = deadline == null ? null : Units.seconds("--deadline", deadline);
+        Vms.Vm[] before = watch ? client.ask(Vms.LIST, null) : null;
         Drain drain = client.ask(Nodes.DRAIN, new Nodes.Deadline(seconds, allowRestart ? true : null), host);
-        return watch ? watch(client, drain) : drain;
+        return watch ? watch(client, drain, new DrainedVms(drain, before)) : drain;
     }
 
-    private Drain watch(ApiClient client, Drain first) {
+    private Drain watch(ApiClient client, Drain first, DrainedVms moved) {
         PrintWriter err = new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8);
         boolean onTerminal = Terminal.interactive();
         long startNs = System.nanoTime();
@@ -104,7 +105,7 @@ final class DrainCommand extends ResultCommand<Object> {
                 }
             }
         }
-        requireNoneLost(client, first.vms().stream().map(Leaving::name).toList());
+        moved.requireStarted(() -> client.ask(Vms.LIST, null));
         if (onTerminal) {
             err.println("VMs that left: "
                     + Math.max(0, first.vms().size() - drain.vms().size()) + ", unused volumes: "
@@ -163,18 +164,6 @@ final class DrainCommand extends ResultCommand<Object> {
                 .filter(vm -> !vm.state().equals("moving") && !there.contains(vm.name()))
                 .map(Leaving::name)
                 .toList();
-    }
-
-    private static void requireNoneLost(ApiClient client, List<String> moved) {
-        String lost = Stream.of(client.ask(Vms.LIST, null))
-                .filter(vm -> vm.state().equals("lost"))
-                .map(Vms.Vm::name)
-                .filter(moved::contains)
-                .collect(Collectors.joining(", "));
-        if (!lost.isEmpty()) {
-            throw new CliException(
-                    CliException.REFUSED, lost + " moved to a host that has since died: see 'stardust ps'");
-        }
     }
 
     private static boolean all(Drain drain, String... states) {

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -31,10 +32,12 @@ public final class StardustClient {
 
     private final Transport transport;
     private final Duration timeout;
+    private final Duration migrationTimeout;
 
-    private StardustClient(Transport transport, Duration timeout) {
+    private StardustClient(Transport transport, Duration timeout, Duration migrationTimeout) {
         this.transport = transport;
         this.timeout = timeout;
+        this.migrationTimeout = migrationTimeout;
     }
 
     /**
@@ -75,12 +78,13 @@ public final class StardustClient {
      *     certificate that this CA has signed is accepted, whatever its host name.
      */
     public static StardustClient of(String node, String token, Path authority) {
-        return new StardustClient(new Transport(node, token.strip(), authority), DEFAULT_TIMEOUT);
+        return new StardustClient(
+                new Transport(node, token.strip(), authority), DEFAULT_TIMEOUT, ChronoUnit.FOREVER.getDuration());
     }
 
-    /** Returns a client with this time limit for each call (default: 10 minutes). */
+    /** Returns a client with this time limit for each call (default: 10 minutes, and none for {@link #migrate}). */
     public StardustClient withTimeout(Duration limit) {
-        return new StardustClient(transport, limit);
+        return new StardustClient(transport, limit, limit);
     }
 
     /** Deploys a deployment file, and returns its VMs once they have started. */
@@ -165,9 +169,11 @@ public final class StardustClient {
         return vmsOf(job("/clones", Map.of("of", source, "names", names)));
     }
 
-    /** Live-migrates a VM to another host. */
+    /** Moves a VM to another host, live if it is running. Only {@link #withTimeout} limits the wait. */
     public Migration migrate(String vm, String host) {
-        return Transport.read(job(path("vms", vm) + "/migrate", Map.of("to", host)), Migration.class);
+        String path = path("vms", vm) + "/migrate";
+        Deadline deadline = new Deadline(migrationTimeout, "POST " + path);
+        return Transport.read(transport.job("POST", path, Map.of("to", host), deadline), Migration.class);
     }
 
     /** Shuts a VM down through its guest agent, and waits until it has stopped. The VM keeps its disks. */

@@ -77,10 +77,13 @@ public record DrainEstimates(Supplier<Member> node) {
             List<Long> bytes = new ArrayList<>();
             bytes.add(sizes.vms().get(step.vm()));
             if (move.vms().get(0).equals(step.vm())) {
-                move.volumes().forEach(volume -> bytes.add(sizes.volumes().get(volume)));
+                move.volumes().stream()
+                        .filter(volume -> !OfflineMove.isOn(picture, volume, step.to()))
+                        .forEach(volume -> bytes.add(sizes.volumes().get(volume)));
             }
-            if (move.method() == MovePlan.Method.LIVE) {
-                bytes.add((long) picture.vms().get(step.vm()).spec().memoryMib() << 20);
+            if (move.live().contains(step.vm())) {
+                long size = (long) picture.vms().get(step.vm()).spec().memoryMib() << 20;
+                bytes.add(Math.min(size, sizes.memory().getOrDefault(step.vm(), size)));
             }
             moves.add(describe(picture, "vm", step, MigrationService.methodOf(move, step.vm()), bytes));
         }

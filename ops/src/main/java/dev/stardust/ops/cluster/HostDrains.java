@@ -111,7 +111,7 @@ public record HostDrains(Supplier<Member> node) {
     /** Only the source host knows why a migration failed. */
     private CompletionStage<Leaving> describe(Picture picture, String host, DrainPlan plan, DrainPlan.Step step) {
         boolean waitsToMigrate = plan.moveOf(step.vm())
-                .filter(move -> move.method() == MovePlan.Method.LIVE)
+                .filter(move -> move.live().contains(step.vm()))
                 .isPresent();
         return picture.find(Kind.MIGRATIONS, step.vm())
                 .filter(last -> waitsToMigrate && "aborted".equals(last.state()))
@@ -123,7 +123,11 @@ public record HostDrains(Supplier<Member> node) {
                                 ? "its last migration failed: " + progress.detail()
                                 : step.why().isEmpty() ? "its last migration failed" : step.why())
                         .thenApply(why -> leaving(picture, step, why, null)))
-                .orElseGet(() -> withPercent(picture, host, step, step.vm()));
+                .orElseGet(() -> withPercent(
+                        picture,
+                        host,
+                        step,
+                        MovePlan.copyInProgress(picture, step.vm()).orElse(step.vm())));
     }
 
     /** The reservation of a live migration expires after a minute, and its record remains. */

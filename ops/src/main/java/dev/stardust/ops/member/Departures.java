@@ -19,7 +19,9 @@ import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.VolumeRemoval;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,18 +51,18 @@ public record Departures(Member member) {
                             .filter(vm -> picture.placements().get(vm).host().equals(host))
                             .toList(),
                     picture.volumes().keySet().stream()
-                            .filter(volume ->
-                                    picture.volumes().get(volume).host().equals(host))
+                            .filter(volume -> picture.volumes().get(volume).isOn(host))
                             .toList());
         }
 
-        /** Leaves out replicated volumes, which any host can recreate. */
+        /** Leaves out replicated volumes, which any host can recreate, and volumes that a second host has. */
         Held withoutCopies(Picture picture) {
             return new Held(
                     vms,
                     volumes.stream()
                             .filter(volume ->
-                                    picture.find(Kind.REPLICAS, volume).isEmpty())
+                                    picture.find(Kind.REPLICAS, volume).isEmpty()
+                                            && picture.volumes().get(volume).copyOn() == null)
                             .toList());
         }
 
@@ -134,8 +136,11 @@ public record Departures(Member member) {
                         await(member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo))));
         lost.volumes().forEach(volume -> write(VolumeRemoval.forgetting(current(), volume)));
         String heir = member.identity().hostId();
-        picture.volumes().forEach((volume, entry) -> {
-            if (entry.host().equals(host) && !lost.volumes().contains(volume)) {
+        Picture remaining = current();
+        remaining.volumes().forEach((volume, entry) -> {
+            if (entry.copyOn() != null && entry.isOn(host)) {
+                write(ReadOnlyCopy.without(remaining, volume, host));
+            } else if (entry.host().equals(host) && !lost.volumes().contains(volume)) {
                 write(List.of(Kind.VOLUMES.put(volume, entry.movedTo(heir))));
             }
         });
@@ -296,9 +301,7 @@ public record Departures(Member member) {
         Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.RECLAIMS)
                 .forEach(kind -> ops.add(kind.delete(host)));
         ops.add(new Op.Delete(KeyEntries.of(host)));
-        picture.all(Kind.LEFT_BEHIND).keySet().stream()
-                .filter(name -> name.startsWith(host + "/"))
-                .forEach(name -> ops.add(Kind.LEFT_BEHIND.delete(name)));
+        LeftBehind.vmsOn(picture, host).forEach(vm -> ops.add(Kind.LEFT_BEHIND.delete(LeftBehind.name(host, vm))));
         picture.all(Kind.HOST_NAMES).forEach((name, holder) -> {
             if (holder.equals(host)) {
                 ops.add(Kind.HOST_NAMES.delete(name));

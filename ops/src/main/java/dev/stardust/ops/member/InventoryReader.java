@@ -8,6 +8,7 @@ import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -69,9 +70,7 @@ final class InventoryReader {
                             machines,
                             withoutNamesakes(read.picture().placements(), read.records(), specs),
                             specs,
-                            vm -> read.picture()
-                                    .find(Kind.LEFT_BEHIND, hostId + "/" + vm)
-                                    .isPresent());
+                            vm -> LeftBehind.isOn(read.picture(), hostId, vm));
                 }));
     }
 

@@ -7,6 +7,7 @@ import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.SurplusCopies;
 import dev.stardust.vm.dedup.HostUsage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -55,6 +56,7 @@ final class NodeGuardian {
             ActorRef<HostActor.Command> host = context.spawn(vms.hostBehavior(), HostActor.NAME);
             ActorRef<Migrations.Command> migrations = context.spawn(vms.migrationsBehavior(host), Migrations.NAME);
             context.spawn(vms.offlineMovesBehavior(host), OfflineMoves.NAME);
+            context.spawn(vms.surplusCopiesBehavior(host), SurplusCopies.NAME);
             LargerDisks disks = new LargerDisks(() -> member);
             context.spawn(
                     Scheduler.create(

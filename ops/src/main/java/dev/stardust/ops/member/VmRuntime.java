@@ -28,6 +28,8 @@ import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
+import dev.stardust.vm.actor.SurplusCopies;
+import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.layout.DataLayout;
@@ -249,6 +251,7 @@ final class VmRuntime {
                 .takingOver(() -> member.catalog().now().hosts().values().stream()
                         .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
                 .keepingSuspended(() -> member.catalog().now().allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
+                .keepingAwake(vm -> member.catalog().shown().thenApply(now -> ArrivalEntry.wasWoken(now, vm)))
                 .announcing(storage.aeron()::expectStream)
                 .sparing(new PageOffers(leftMemories, storage.chunks()::tier, member.blocking()))
                 .taking(new MovingVolumes(hostId, member.catalog(), vmHost));
@@ -270,8 +273,13 @@ final class VmRuntime {
                 vmHost,
                 host,
                 movedData(),
+                () -> member.memoryRuntime().measure(),
                 () -> StreamTransport.connectBriefly(storage.aeron().folder(), member.streamEndpoint())
                         .sealing(member.tlsStage().dialsTls())));
+    }
+
+    Behavior<Void> surplusCopiesBehavior(ActorRef<HostActor.Command> host) {
+        return SurplusCopies.create(hostId, member.catalog(), vmHost, host);
     }
 
     private MovedData movedData() {

@@ -208,7 +208,9 @@ record StateEntries(Map<String, String> values, long revision) {
         // A host may have a newer volume of the same name, whose directory must not count as a leftover.
         picture()
                 .volumes()
-                .forEach((name, volume) -> next.put(Kind.VOLUMES.key(name), Kind.VOLUMES.write(volume.withId(null))));
+                .forEach((name, volume) -> next.put(
+                        Kind.VOLUMES.key(name),
+                        Kind.VOLUMES.write(volume.withId(null).withCopyOn(null))));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         List<List<Op>> parts = parts(next);

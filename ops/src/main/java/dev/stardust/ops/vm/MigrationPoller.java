@@ -11,7 +11,6 @@ import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.offline.OfflineMoves;
-import dev.stardust.ops.api.Job;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
@@ -24,10 +23,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** Polls the progress of one migration or offline move until it finishes. */
-record MigrationPoller(Member member, Subject attempt, String fromName, String toName, Job job) {
+record MigrationPoller(Member member, Subject attempt, String fromName, String toName, Consumer<Migration> listener) {
     /**
      * The move to follow.
      *
@@ -48,7 +48,7 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
         static Subject of(OfflineMove move, String name) {
             return new Subject(
                     move.id(),
-                    move.vms().isEmpty() ? "volume" : "VM",
+                    move.onlyVolumes() ? "volume" : "VM",
                     name,
                     move.source(),
                     move.target(),
@@ -89,7 +89,7 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
 
     private CompletionStage<Migration> onProgress(MigrationProgress progress) {
         Migration soFar = describe(progress);
-        job.partial(soFar);
+        listener.accept(soFar);
         if (!progress.ended()) {
             return Hosts.later(
                     progress.last() ? FINAL_POLL_INTERVAL : RetryPolicy.POLL.delay(), () -> poll(PATIENCE.start()));

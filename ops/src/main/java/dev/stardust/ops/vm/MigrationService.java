@@ -3,7 +3,6 @@ package dev.stardust.ops.vm;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
@@ -17,51 +16,70 @@ import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** Moves VMs and volumes to other hosts, and cancels those moves. */
 public record MigrationService(Supplier<Member> node) {
-    /** For a VM that starts, or falls asleep again, on its target. */
-    private static final RetryPolicy SETTLING = RetryPolicy.POLL.withinSeconds(120);
-
+    /** Cancels the current step of a VM's move, which may concern a VM that shares its volumes. */
     public CompletionStage<Named> cancel(String vm) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
-            String source = picture.placed(vm).host();
-            picture.requireUpgraded();
-            refuseRelocation(picture, vm);
-            if (picture.isRelocating(vm)) {
-                return member.catalog()
-                        .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
-                        .thenCompose(done -> MigrationPoller.PATIENCE.repeatUntil(
-                                view -> view.map(VmView::operation).isEmpty(),
-                                () -> member.hostDesk().look(source, vm)))
-                        .thenCompose(released -> awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start()));
+            picture.placed(vm);
+            List<String> group = MovePlan.sharingVolumes(picture, vm);
+            Optional<String> copy = group.stream()
+                    .flatMap(each -> MovePlan.copyInProgress(picture, each).stream())
+                    .findFirst();
+            String moving = group.stream()
+                    .filter(each -> picture.goingTo(each).isPresent())
+                    .findFirst()
+                    .orElse(vm);
+            return copy.map(reservation -> cancelCopy(member, reservation))
+                    .orElseGet(() -> cancelMove(member, picture, moving).thenAccept(stays -> {}))
+                    .thenApply(cancelled -> new Named(vm));
+        });
+    }
+
+    private static CompletionStage<Void> cancelCopy(Member member, String reservation) {
+        return member.catalog().change("cancelling the copy of a volume", now -> {
+            if (!now.isRelocating(reservation)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "cannot cancel the move: the copy of a volume has just ended. Try again");
             }
-            return MigrationClient.requestCancel(member, source, vm).thenCompose(answer -> {
-                if (answer.code() != null) {
-                    throw new ClusterException(answer.code(), answer.message());
-                }
-                return awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start());
-            });
+            return DrainPlan.cancelRelocation(now, reservation);
+        });
+    }
+
+    private static CompletionStage<Named> cancelMove(Member member, Picture picture, String vm) {
+        String source = picture.placed(vm).host();
+        picture.requireUpgraded();
+        refuseRelocation(picture, vm);
+        if (picture.isRelocating(vm)) {
+            return member.catalog()
+                    .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
+                    .thenCompose(done -> MigrationPoller.PATIENCE.repeatUntil(
+                            view -> view.map(VmView::operation).isEmpty(),
+                            () -> member.hostDesk().look(source, vm)))
+                    .thenCompose(released -> awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start()));
+        }
+        return MigrationClient.requestCancel(member, source, vm).thenCompose(answer -> {
+            if (answer.code() != null) {
+                throw new ClusterException(answer.code(), answer.message());
+            }
+            return awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start());
         });
     }
 
@@ -111,24 +129,7 @@ public record MigrationService(Supplier<Member> node) {
             if (chosen.equals(Optional.of(source))) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is already on " + toHost);
             }
-            return member.hostDesk()
-                    .look(source)
-                    .exceptionally(silent -> Map.of())
-                    .thenCompose(views -> {
-                        MovePlan plan = MovePlan.of(
-                                picture, vm, views, restart ? MovePlan.Restart.ALWAYS : MovePlan.Restart.NEVER);
-                        String target = chosen.orElseGet(() -> plan.chooseTarget(picture));
-                        boolean live = plan.method() == MovePlan.Method.LIVE;
-                        boolean ran = views.containsKey(vm) && views.get(vm).in(VmState.RUNNING);
-                        return (live
-                                        ? migrateLive(picture, vm, target, null, terms, job)
-                                        : moveOffline(picture, plan, target, terms, job))
-                                .thenCompose(done -> live && ran
-                                        ? CompletableFuture.completedStage(
-                                                withOutcome(done, plan, VmState.RUNNING.label()))
-                                        : settledState(plan, target, done.to())
-                                                .thenApply(state -> withOutcome(done, plan, state)));
-                    });
+            return new GroupMove(this, vm, restart, terms, job).start(picture, chosen);
         });
     }
 
@@ -140,19 +141,23 @@ public record MigrationService(Supplier<Member> node) {
     public CompletionStage<Migration> migrate(String vm, String toHost, String why, Terms terms, Job job) {
         return node.get().catalog().current().thenCompose(picture -> {
             picture.requireAlive(vm);
-            return migrateLive(picture, vm, picture.hostNamed(toHost), why, terms, job);
+            return migrateLive(picture, vm, picture.hostNamed(toHost), why, terms, job::partial);
         });
     }
 
-    private CompletionStage<Migration> migrateLive(
-            Picture picture, String vm, String target, String why, Terms terms, Job job) {
+    CompletionStage<Migration> migrateLive(
+            Picture picture, String vm, String target, String why, Terms terms, Consumer<Migration> progress) {
         Member member = node.get();
         if (!terms.equals(Terms.USUAL)) {
             picture.requireUpgraded();
         }
         Placement place = picture.placed(vm);
         Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
-        return run(picture, MigrationPoller.Subject.of(attempt), job, replyTo -> new Move(attempt, why, terms, replyTo))
+        return run(
+                        picture,
+                        MigrationPoller.Subject.of(attempt),
+                        progress,
+                        replyTo -> new Move(attempt, why, terms, replyTo))
                 .thenApply(done -> {
                     String pause = done.pausedUs() == 0 ? "" : ", with a pause of " + done.pausedUs() / 1000 + " ms";
                     member.keepers()
@@ -165,20 +170,19 @@ public record MigrationService(Supplier<Member> node) {
                 });
     }
 
-    private CompletionStage<Migration> moveOffline(
-            Picture picture, MovePlan plan, String target, Terms terms, Job job) {
-        String vm = plan.vms().get(0);
-        if (terms.downtimeMs() != 0 && !plan.restarts().isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "cannot limit the downtime of VM " + vm + ": it moves by a restart. Omit --max-downtime");
-        }
-        OfflineMove move = OfflineMove.of(picture, plan.vms(), plan.volumes(), target, null);
+    /** @param name the VM or the volume that progress and errors name */
+    CompletionStage<Migration> moveOffline(
+            Picture picture,
+            OfflineMove move,
+            String name,
+            Set<String> restarts,
+            Terms terms,
+            Consumer<Migration> progress) {
         return run(
                 picture,
-                MigrationPoller.Subject.of(move, vm),
-                job,
-                replyTo -> new MoveOffline(move, plan.restarts(), terms, replyTo));
+                MigrationPoller.Subject.of(move, name),
+                progress,
+                replyTo -> new MoveOffline(move, restarts, terms, replyTo));
     }
 
     /** Moves a volume that no VM uses. {@code toHost} is null to let the scheduler choose. */
@@ -186,7 +190,7 @@ public record MigrationService(Supplier<Member> node) {
         return node.get().catalog().current().thenCompose(picture -> {
             MovePlan.requireMovableVolume(picture, volume);
             String target = toHost == null
-                    ? MovePlan.chooseTargetOfVolume(HostView.of(picture), volume)
+                    ? MovePlan.targetsOfVolume(HostView.of(picture), volume).get(0)
                     : picture.hostNamed(toHost);
             OfflineMove move = OfflineMove.of(picture, List.of(), List.of(volume), target, null);
             if (target.equals(move.source())) {
@@ -198,84 +202,26 @@ public record MigrationService(Supplier<Member> node) {
                         "cannot move volume " + volume + ": its host " + picture.hostName(move.source()) + " "
                                 + picture.stateOf(move.source()).words() + ". Try again when the host is back");
             }
-            return run(
-                    picture,
-                    MigrationPoller.Subject.of(move, volume),
-                    job,
-                    replyTo -> new MoveOffline(move, Set.of(), terms, replyTo));
+            return moveOffline(picture, move, volume, Set.of(), terms, job::partial);
         });
     }
 
     private CompletionStage<Migration> run(
             Picture picture,
             MigrationPoller.Subject move,
-            Job job,
+            Consumer<Migration> progress,
             Function<ActorRef<Scheduler.Decided>, Scheduler.Command> request) {
         Member member = node.get();
         String toName = picture.hostName(move.target());
         return member.leader()
                 .decide("reserving capacity on " + toName, request)
-                .thenCompose(moving -> new MigrationPoller(member, move, picture.hostName(move.source()), toName, job)
-                        .poll(MigrationPoller.PATIENCE.start()));
-    }
-
-    /** Waits until the moved VMs have restarted or fallen asleep again, and returns the state of the first. */
-    private CompletionStage<String> settledState(MovePlan plan, String target, String targetName) {
-        Map<String, Long> arrivedMs = new ConcurrentHashMap<>();
-        Predicate<VmView> awaitsRestart = view -> plan.restarts().contains(view.name())
-                && view.in(VmState.STOPPED, VmState.ENDED)
-                && view.toRun()
-                && arrivedMs.computeIfAbsent(view.name(), first -> view.sinceMs()) == view.sinceMs();
-        // A VM that is missing has been removed in the meantime.
-        Predicate<Map<String, VmView>> settled = views -> views != null
-                && plan.vms().stream()
-                        .map(views::get)
-                        .filter(Objects::nonNull)
-                        .noneMatch(view -> awaitsRestart.test(view) || view.operation() != null);
-        return SETTLING.repeatUntil(
-                        settled, () -> node.get().hostDesk().look(target).exceptionally(silent -> null))
-                .thenApply(views -> {
-                    String first = plan.vms().get(0);
-                    if (views == null || (!plan.restarts().isEmpty() && !settled.test(views))) {
-                        throw new ClusterException(
-                                ErrorCode.TIMEOUT,
-                                "VM " + first + " has moved to " + targetName
-                                        + ", but is not ready there yet: see 'stardust ps'");
-                    }
-                    for (String vm : plan.restarts()) {
-                        if (views.containsKey(vm) && views.get(vm).in(VmState.FAILED)) {
-                            throw new ClusterException(
-                                    ErrorCode.INTERNAL,
-                                    "VM " + vm + " has moved to " + targetName + ", but failed there: "
-                                            + views.get(vm).reason());
-                        }
-                    }
-                    return views.containsKey(first) ? views.get(first).state() : VmState.GONE.label();
-                });
+                .thenCompose(
+                        moving -> new MigrationPoller(member, move, picture.hostName(move.source()), toName, progress)
+                                .poll(MigrationPoller.PATIENCE.start()));
     }
 
     /** Returns how one VM of a plan moves, as the API names it. */
     public static String methodOf(MovePlan plan, String vm) {
-        return plan.method() == MovePlan.Method.LIVE
-                ? Moves.LIVE
-                : plan.restarts().contains(vm) ? Moves.RESTART : Moves.OFFLINE;
-    }
-
-    private static Migration withOutcome(Migration move, MovePlan plan, String state) {
-        return new Migration(
-                move.vm(),
-                move.to(),
-                move.phase(),
-                move.totalMs(),
-                move.pausedUs(),
-                move.rounds(),
-                move.bytes(),
-                move.estimateMs(),
-                move.slowedPercent(),
-                move.going(),
-                new Moves.Outcome(
-                        methodOf(plan, move.vm()),
-                        state,
-                        plan.vms().subList(1, plan.vms().size())));
+        return plan.live().contains(vm) ? Moves.LIVE : plan.restarts().contains(vm) ? Moves.RESTART : Moves.OFFLINE;
     }
 }

@@ -15,7 +15,12 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Locale;
@@ -93,6 +98,9 @@ public record VmService(Supplier<Member> node) {
     public CompletionStage<Named> start(String vm) {
         return node.get().catalog().shown().thenCompose(picture -> {
             picture.requireNotRelocating(vm);
+            picture.find(Kind.VMS, vm)
+                    .ifPresent(entry -> ReadOnlyCopy.requireMountable(
+                            picture, entry.spec(), picture.placed(vm).host()));
             return act(vm, HostActor.Verb.START, null, null);
         });
     }
@@ -101,8 +109,21 @@ public record VmService(Supplier<Member> node) {
     public CompletionStage<Named> changeSuspension(String vm, HostActor.Verb verb, String caller) {
         return node.get().catalog().shown().thenCompose(picture -> {
             picture.requireLevel(HostEntry.DENSITY_LEVEL);
-            return act(vm, verb, null, StopCause.requestedBy(caller));
+            return (verb == HostActor.Verb.WAKE ? keepAwake(picture, vm) : CompletableFuture.<Void>completedStage(null))
+                    .thenCompose(recorded -> act(vm, verb, null, StopCause.requestedBy(caller)));
         });
+    }
+
+    /** A migration puts a sleeping VM back to sleep, shortly after its end. A VM must also wake without a quorum. */
+    private CompletionStage<Void> keepAwake(Picture picture, String vm) {
+        Catalog catalog = node.get().catalog();
+        if (picture.find(Kind.ARRIVALS, vm).isEmpty() || ArrivalEntry.wasWoken(picture, vm)) {
+            return CompletableFuture.completedStage(null);
+        }
+        return catalog.confirmed()
+                .thenCompose(quorum -> quorum.isEmpty()
+                        ? CompletableFuture.completedStage(null)
+                        : catalog.change("waking VM " + vm, now -> ArrivalEntry.recordWake(now, vm)));
     }
 
     /** Cancels a migration of the VM first. A null {@code patienceS} selects the default grace period. */

@@ -15,6 +15,7 @@ import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.vm.spec.Keeping;
@@ -90,6 +91,9 @@ public record VolumeContents(Supplier<Member> node) {
     public CompletionStage<VolumeOrder.Done> send(
             Picture picture, Verb verb, String name, VolumeEntry volume, String content) {
         requireHost(picture, volume.host());
+        if (verb != Verb.KEEP) {
+            ReadOnlyCopy.requireNone(catalog().now(), name);
+        }
         return node.get()
                 .snapshots()
                 .ask(

@@ -4,11 +4,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
+import dev.stardust.ops.resource.Vms.Vm;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class DrainCommandTest {
@@ -59,5 +63,25 @@ class DrainCommandTest {
                         + "volume data [                        ]   0% to c\n"
                         + "\u001b[1A\u001b[2K".repeat(2),
                 terminal.toString());
+    }
+
+    private static Vm[] web(String host, String state) {
+        return new Vm[] {
+            Api.JSON.convertValue(Map.of("name", "web", "host", host, "state", state, "reason", "no kernel"), Vm.class)
+        };
+    }
+
+    @Test
+    void watchingFailsIfARestartedVmFailsOnItsTarget() {
+        Drain first = new Drain("a", null, List.of(new Leaving("web", "queued", "b", "")));
+        Iterator<Vm[]> polls = List.of(web("b", "stopped"), web("b", "starting"), web("b", "failed"))
+                .iterator();
+        DrainedVms restarted = new DrainedVms(first, web("a", "running"));
+        String message = assertThrows(CliException.class, () -> restarted.requireStarted(polls::next))
+                .getMessage();
+        assertTrue(message.startsWith("web moved to b, but failed there: no kernel"), message);
+
+        restarted.requireStarted(() -> web("b", "running"));
+        new DrainedVms(first, web("a", "failed")).requireStarted(() -> web("b", "failed"));
     }
 }

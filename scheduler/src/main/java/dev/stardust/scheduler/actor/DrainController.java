@@ -24,6 +24,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
@@ -62,6 +63,10 @@ final class DrainController {
     private record Item(String name, boolean isVolume, Placement place) {
         static Item vm(Picture picture, String vm) {
             return new Item(vm, false, picture.placed(vm));
+        }
+
+        static Item volume(String volume, String host) {
+            return new Item(volume, true, new Placement(host, 1));
         }
 
         boolean isThere(Picture picture) {
@@ -115,7 +120,7 @@ final class DrainController {
         plan.vms().stream().filter(step -> step.fate() == Fate.STOPS).forEach(step -> stop(host, step.vm(), cause));
         Map<Item, Step> steps = new LinkedHashMap<>();
         plan.vms().forEach(step -> steps.put(Item.vm(picture, step.vm()), step));
-        plan.volumes().forEach(step -> steps.put(new Item(step.vm(), true, new Placement(host, 1)), step));
+        plan.volumes().forEach(step -> steps.put(Item.volume(step.vm(), host), step));
         long free = MAX_CONCURRENT_MOVES
                 - steps.values().stream()
                         .filter(step -> step.fate() == Fate.MOVING)
@@ -124,40 +129,55 @@ final class DrainController {
                         .filter(view -> isStoppingToMove(picture, view))
                         .count();
         Predicate<Item> restarts = item -> !item.isVolume()
-                && !plan.moveOf(item.name()).orElseThrow().restarts().isEmpty();
+                && plan.moveOf(item.name())
+                        .filter(move ->
+                                move.live().isEmpty() && !move.restarts().isEmpty())
+                        .isPresent();
         List<Item> waiting = steps.keySet().stream()
                 .filter(item ->
                         steps.get(item).fate() == Fate.QUEUED || steps.get(item).fate() == Fate.STUCK)
+                .filter(item -> item.isVolume()
+                        || plan.moveOf(item.name()).orElseThrow().next().equals(item.name()))
                 .sorted(Comparator.<Item, Long>comparing(item -> triedMs.getOrDefault(item, 0L))
                         .thenComparing(restarts::test))
                 .toList();
         for (Item item : waiting) {
             RetryPolicy retry = steps.get(item).fate() == Fate.STUCK && restarts.test(item) ? RESTARTS : MOVES;
-            if (free > 0 && Math.abs(nowMs - triedMs.getOrDefault(item, 0L)) >= retry.delayMs()) {
+            if (free > 0
+                    && isDue(item, retry, nowMs)
+                    && begin(picture, plan, item, steps.get(item).to(), nowMs)) {
                 free--;
-                begin(picture, plan, item, steps.get(item).to(), nowMs);
             }
         }
     }
 
-    private void begin(Picture picture, DrainPlan drain, Item item, String target, long nowMs) {
+    /** Returns false if the item must still wait. */
+    private boolean begin(Picture picture, DrainPlan drain, Item item, String target, long nowMs) {
         String host = item.place().host();
         String why = "because " + picture.hostName(host) + " is drained";
         if (item.isVolume()) {
             triedMs.put(item, nowMs);
-            moveOffline(picture, item, OfflineMove.of(picture, List.of(), List.of(item.name()), target, why), Set.of());
-            return;
+            // Only the target knows whether the volume fits on its disk, so each attempt goes to the next host.
+            List<String> targets = drain.targetsOf(item.name());
+            String next = targets.get(migrations.getOrDefault(item, Tries.NONE).count() % targets.size());
+            moveOffline(picture, item, OfflineMove.of(picture, List.of(), List.of(item.name()), next, why), Set.of());
+            return true;
         }
         MovePlan plan = drain.moveOf(item.name()).orElseThrow();
         if (plan.method() == MovePlan.Method.SNAPSHOT && !plan.restarts().isEmpty()) {
             stop(host, item.name(), StopCause.leaving(picture.hostName(host)));
-            return;
+            return true;
         }
         if (plan.method() == MovePlan.Method.LIVE && keepsFailing(item) && drain.mayRestart(item.name())) {
             giveUpLiveMigration(item); // Only an attempt shows that the target's CPU cannot run the guest.
-            return;
+            return true;
         }
-        plan.vms().forEach(vm -> triedMs.put(Item.vm(picture, vm), nowMs));
+        Optional<OfflineMove> offline =
+                plan.method() == MovePlan.Method.SNAPSHOT ? Optional.empty() : plan.offlineStep(picture, target, why);
+        if (offline.filter(OfflineMove::copies).isPresent()) {
+            return copyVolumes(picture, offline.get(), nowMs);
+        }
+        triedMs.put(item, nowMs);
         Attempt attempt = new Attempt(
                 UUID.randomUUID().toString(),
                 item.name(),
@@ -165,15 +185,29 @@ final class DrainController {
                 target,
                 item.place().epoch());
         switch (plan.method()) {
-            case LIVE -> attempt(item, List.of(item.name()), true, () -> move.apply(attempt, why));
-            case OFFLINE ->
-                moveOffline(
-                        picture,
-                        item,
-                        OfflineMove.of(picture, plan.vms(), plan.volumes(), target, why),
-                        plan.restarts());
+            case LIVE -> {
+                plan.volumes().forEach(volume -> migrations.remove(Item.volume(volume, host)));
+                attempt(item, List.of(item.name()), true, () -> move.apply(attempt, why));
+            }
+            case OFFLINE -> moveOffline(picture, item, offline.orElseThrow(), plan.restarts());
             case SNAPSHOT -> relocate.accept(attempt);
         }
+        return true;
+    }
+
+    /** A copy does not count as an attempt to move its VM, which can therefore follow at once. */
+    private boolean copyVolumes(Picture picture, OfflineMove copy, long nowMs) {
+        Item item = Item.volume(copy.volumes().get(0), copy.source());
+        if (!isDue(item, MOVES, nowMs)) {
+            return false;
+        }
+        triedMs.put(item, nowMs);
+        moveOffline(picture, item, copy, Set.of());
+        return true;
+    }
+
+    private boolean isDue(Item item, RetryPolicy retry, long nowMs) {
+        return Math.abs(nowMs - triedMs.getOrDefault(item, 0L)) >= retry.delayMs();
     }
 
     /** The VM or volume is still on its host, so all earlier attempts have failed. */

@@ -4,12 +4,14 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostActor;
@@ -21,10 +23,13 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -84,6 +89,8 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                     ErrorCode.CONFLICT, "VM " + name + " is already being migrated: wait for that migration to finish");
         }
         picture.requireMovable(name);
+        List<VolumeMount> mounts = vm.spec().extras().volumes();
+        mounts.forEach(mount -> requireReady(picture, mount, target));
         target.closed()
                 .or(() -> picture.unfit(vm, target.id()))
                 .or(() -> Overcommit.shortage(picture, target.id()))
@@ -107,12 +114,28 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                         attempt.epoch() + 1,
                         "it was migrated from " + picture.hostName(attempt.source()) + ", "
                                 + (why == null ? "at a user's request" : why))));
+        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)));
+        mounts.stream().filter(VolumeMount::readOnly).forEach(mount -> {
+            // From now on, the VM's reservation keeps the target's copy.
+            when.add(picture.unchanged(Kind.VOLUMES, mount.name()));
+            book.add(Kind.BOOKINGS.delete(MoveEntry.nameOfVolume(mount.name())));
+        });
         return new WishPlan(
-                Set.of(name),
-                List.of(),
-                new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
-                (catalog, hosts, progress) -> prepare(hosts, picture)
+                Set.of(name), List.of(), new Change<>(when, book, null), (catalog, hosts, progress) -> prepare(
+                                hosts, picture)
                         .thenCompose(prepared -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name))));
+    }
+
+    private void requireReady(Picture picture, VolumeMount mount, HostView target) {
+        MovePlan.requireNotMoving(picture, mount.name());
+        if (!mount.readOnly()) {
+            ReadOnlyCopy.requireNone(picture, mount.name());
+        } else if (!OfflineMove.isOn(picture, mount.name(), target.id())) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot migrate VM " + attempt.vm() + ": host " + target.name()
+                            + " has no copy of its read-only volume " + mount.name() + ". Try again");
+        }
     }
 
     /** The source itself wakes a sleeping VM, if it can put the VM back to sleep afterwards. */

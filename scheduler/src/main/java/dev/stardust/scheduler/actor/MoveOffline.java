@@ -14,14 +14,13 @@ import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * A scheduler request to move stopped VMs or an unused volume. The scheduler reserves the target. The source host then
+ * A scheduler request to move stopped VMs or an unused volume, or to copy volumes. The scheduler reserves the target. The source host then
  * runs the move and reports its progress. Internal: not part of the supported API.
  *
  * @param restarts the VMs that may be shut down for the move
@@ -33,24 +32,18 @@ public record MoveOffline(OfflineMove move, Set<String> restarts, Terms terms, A
     @Override
     public WishPlan plan(Picture picture) {
         move.requireUnchanged(picture);
-        for (String name : move.names()) {
-            if (picture.goingTo(name).isPresent()) {
+        for (String vm : move.vms().keySet()) {
+            if (picture.goingTo(vm).isPresent()) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT,
-                        (move.vms().isEmpty() ? "volume " + move.volumes().get(0) : "VM " + name)
-                                + " is already being moved: wait for that move to finish");
+                        ErrorCode.CONFLICT, "VM " + vm + " is already being moved: wait for that move to finish");
             }
         }
-        HostView target = HostView.of(picture).stream()
-                .filter(host -> host.id().equals(move.target()))
-                .findFirst()
-                .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "the target host no longer exists"));
-        Optional<String> obstacle =
-                move.vms().isEmpty() ? target.closed() : target.obstacle(MovePlan.demandOf(picture, move.names()));
-        if (obstacle.isPresent()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED, "host " + target.name() + " " + obstacle.get() + ": choose another target host");
-        }
+        move.allVolumes(picture).forEach(volume -> MovePlan.requireNotMoving(picture, volume));
+        List<HostView> all = HostView.of(picture);
+        HostView target = HostView.find(all, move.target());
+        MovePlan.requireNoObstacle(
+                target,
+                move.onlyVolumes() ? target.closed() : target.obstacle(MovePlan.demandOf(picture, all, move.names())));
         return new WishPlan(
                 move.vms().keySet(),
                 List.of(),

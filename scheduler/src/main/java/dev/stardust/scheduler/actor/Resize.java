@@ -130,7 +130,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
         String vm = wanted.spec().name();
         for (VolumeMount mount : wanted.spec().extras().volumes()) {
             picture.find(Kind.VOLUMES, mount.name())
-                    .filter(volume -> !volume.host().equals(host))
+                    .filter(volume -> !volume.isOn(host))
                     .ifPresent(volume -> {
                         String there = picture.hostName(volume.host());
                         throw refused(

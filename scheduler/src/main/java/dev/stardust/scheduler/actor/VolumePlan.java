@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -73,6 +74,7 @@ final class VolumePlan {
                             "volume " + volume + " is being migrated with VM " + vm
                                     + ": wait for the migration to finish");
                 });
+        ReadOnlyCopy.requireNone(picture, volume);
         if (picture.goingTo(MoveEntry.nameOfVolume(volume)).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "volume " + volume + " is moving to another host: wait for the move to finish");

@@ -17,6 +17,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
@@ -180,10 +181,7 @@ public final class Caretaker implements AutoCloseable {
     }
 
     private List<String> leftBehind(Picture picture) {
-        return picture.all(Kind.LEFT_BEHIND).keySet().stream()
-                .filter(key -> key.startsWith(host + "/"))
-                .map(key -> key.substring(host.length() + 1))
-                .toList();
+        return LeftBehind.vmsOn(picture, host);
     }
 
     /**
@@ -229,7 +227,7 @@ public final class Caretaker implements AutoCloseable {
                         picture -> new Change<>(
                                 List.of(),
                                 reply.code() == ErrorCode.NOT_FOUND
-                                        ? List.of(Kind.LEFT_BEHIND.delete(host + "/" + vm))
+                                        ? List.of(Kind.LEFT_BEHIND.delete(LeftBehind.name(host, vm)))
                                         : List.of(),
                                 null)));
     }

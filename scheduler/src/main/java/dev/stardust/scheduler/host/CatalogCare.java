@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -29,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -59,6 +61,15 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     @Override
     public CompletionStage<Optional<ResolvedSpec>> newerSpec(VmRecord vm) {
         return BootPlan.newerSpec(catalog, events, host, vm);
+    }
+
+    /** A host reads the outcome of a move before it unlocks the volumes, so only a refusal needs the leader's confirmation. */
+    @Override
+    public CompletionStage<Void> checkVolumes(VmRecord vm) {
+        Consumer<Picture> check = picture -> ReadOnlyCopy.requireMountable(picture, vm.spec(), host);
+        return CompletableFuture.completedStage(catalog.now())
+                .thenAccept(check)
+                .exceptionallyCompose(refusal -> catalog.shown().thenAccept(check));
     }
 
     @Override

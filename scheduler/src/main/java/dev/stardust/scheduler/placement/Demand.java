@@ -1,6 +1,6 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
@@ -12,7 +12,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.ToIntFunction;
-import java.util.stream.Collectors;
 
 /**
  * The placement requirements and preferences of a VM.
@@ -80,10 +79,7 @@ public record Demand(
                 Set.of(),
                 vm.ruled(),
                 other == null ? Map.of() : Map.of(other.host(), BESIDE),
-                picture.all(Kind.LEFT_BEHIND).keySet().stream()
-                        .filter(key -> key.endsWith("/" + name))
-                        .map(key -> key.substring(0, key.indexOf('/')))
-                        .collect(Collectors.toSet()),
+                LeftBehind.hostsOf(picture, name),
                 host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)));
     }
 

@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.HashMap;
@@ -115,9 +116,10 @@ public final class DrainPlan {
         return Optional.ofNullable(moves.get(vm));
     }
 
-    /** Returns a step for each volume of the host that no VM uses. */
+    /** Returns a step for each volume of the host that none of its VMs uses. */
     public List<Step> volumes() {
-        Set<String> used = picture.vms().values().stream()
+        Set<String> used = steps.keySet().stream()
+                .map(picture.vms()::get)
                 .flatMap(picture::reservedBy)
                 .flatMap(spec -> spec.extras().volumes().stream())
                 .map(VolumeMount::name)
@@ -128,14 +130,23 @@ public final class DrainPlan {
                 .toList();
     }
 
+    /** Returns the ids of the hosts that could take a queued or stuck volume, the best one first. */
+    public List<String> targetsOf(String volume) {
+        return MovePlan.targetsOfVolume(hosts, volume);
+    }
+
     private Step volumeStep(String volume) {
+        VolumeEntry entry = picture.volumes().get(volume);
+        if (entry.copyOn() != null) {
+            return new Step(volume, Fate.BUSY, "", "the host is about to delete its read-only copy");
+        }
         String reservation = MoveEntry.nameOfVolume(volume);
         if (picture.goingTo(reservation).isPresent()) {
             return new Step(volume, Fate.MOVING, picture.goingTo(reservation).get(), "");
         }
         try {
             MovePlan.requireMovableVolume(picture, volume);
-            return queued(volume, MovePlan.chooseTargetOfVolume(hosts, volume), drain.failureOf(reservation));
+            return queued(volume, targetsOf(volume).get(0), drain.failureOf(reservation));
         } catch (ClusterException e) {
             return new Step(volume, Fate.RESTS, "", e.getMessage());
         }
@@ -157,8 +168,10 @@ public final class DrainPlan {
 
     /** Returns the step of a VM that needs no move now. */
     private Optional<Step> settled(String vm, VmView view, boolean late) {
-        if (picture.goingTo(vm).isPresent()) {
-            return picture.goingTo(vm).map(to -> new Step(vm, Fate.MOVING, to, ""));
+        Optional<String> target = picture.goingTo(vm)
+                .or(() -> MovePlan.copyInProgress(picture, vm).flatMap(picture::goingTo));
+        if (target.isPresent()) {
+            return target.map(to -> new Step(vm, Fate.MOVING, to, ""));
         }
         if (MovePlan.isStopped(view)) {
             return Optional.empty();
@@ -173,7 +186,7 @@ public final class DrainPlan {
     private void planMove(String vm, Set<String> settled) {
         try {
             MovePlan move = picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
-                    ? MovePlan.of(picture, vm, views, restartOf(views.get(vm)))
+                    ? MovePlan.of(picture, hosts, vm, views, member -> restartOf(views.get(member)))
                     : withOlderNodes(picture.vms().get(vm), views.get(vm));
             move.vms().stream()
                     .filter(settled::contains)
@@ -189,6 +202,9 @@ public final class DrainPlan {
     private MovePlan.Restart restartOf(VmView view) {
         if (drain.allowRestart() == null) {
             return MovePlan.Restart.NEVER;
+        }
+        if (view == null) {
+            return MovePlan.Restart.IF_NEEDED;
         }
         boolean cannotMigrate =
                 (drain.mustRestart() != null && drain.mustRestart().contains(view.name()))
@@ -228,8 +244,9 @@ public final class DrainPlan {
                 MovePlan.Method.SNAPSHOT,
                 alone,
                 List.of(),
+                List.of(),
                 stopped ? Set.of() : Set.copyOf(alone),
-                MovePlan.demandOf(picture, alone));
+                MovePlan.demandOf(picture, hosts, alone));
     }
 
     private void place(List<Demand> demands) {
@@ -238,15 +255,24 @@ public final class DrainPlan {
                 MovePlan move = moves.get(placed.demand().vm());
                 // A deadline ends the wait for a running VM.
                 boolean waits = drain.stopAtMs() == null && move.method() != MovePlan.Method.SNAPSHOT;
-                move.vms()
-                        .forEach(vm -> add(queued(
-                                vm,
-                                placed.hostId(),
-                                drain.failureOf(vm).filter(cause -> MovePlan.isStopped(views.get(vm)) || waits))));
+                Optional<String> failure = failureOf(move)
+                        .filter(cause ->
+                                waits || move.vms().stream().map(views::get).allMatch(MovePlan::isStopped));
+                move.vms().forEach(vm -> add(queued(vm, placed.hostId(), failure)));
             } else if (decision instanceof Decision.Refused refused) {
                 moves.get(refused.demand().vm()).vms().forEach(vm -> stay(vm, refused.message()));
             }
         }
+    }
+
+    /** All VMs of a move wait for its next step. */
+    private Optional<String> failureOf(MovePlan move) {
+        return drain.failureOf(move.next()).or(() -> move.volumes().stream()
+                .filter(volume -> picture.find(Kind.VOLUMES, volume)
+                        .map(VolumeEntry::copyOn)
+                        .isEmpty())
+                .flatMap(volume -> drain.failureOf(MoveEntry.nameOfVolume(volume)).stream())
+                .findFirst());
     }
 
     /** Whether a VM cannot migrate live, so that a drain stops it and starts it on the target with its disks. */

@@ -7,6 +7,7 @@ import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -298,7 +299,7 @@ public final class FailoverPlan {
                 Kind.BOOKINGS.delete(vm),
                 Kind.RESIZES.delete(vm),
                 Kind.LEFT_BEHIND.put(
-                        source + "/" + vm, Long.toString(step.from().epoch()))));
+                        LeftBehind.name(source, vm), Long.toString(step.from().epoch()))));
         for (VolumeMount volume : step.entry().spec().extras().volumes()) {
             VolumeEntry known = picture.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(source, 0));
             ops.add(Kind.VOLUMES.put(volume.name(), known.movedTo(step.to()).sized(volume.sizeMib())));

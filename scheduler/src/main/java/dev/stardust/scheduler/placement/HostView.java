@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
@@ -129,6 +131,14 @@ public record HostView(
                         picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()),
                         picture.full().contains(id))));
         return views;
+    }
+
+    /** Returns the host with this id. Fails with NOT_FOUND. Internal: not part of the supported API. */
+    public static HostView find(List<HostView> hosts, String id) {
+        return hosts.stream()
+                .filter(host -> host.id.equals(id))
+                .findFirst()
+                .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "host " + id + " no longer exists"));
     }
 
     private static void join(Map<String, Map<String, Integer>> groups, String host, String group) {

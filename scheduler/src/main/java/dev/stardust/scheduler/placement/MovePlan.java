@@ -6,6 +6,8 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.VmEntry;
@@ -15,19 +17,27 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Decides how a VM moves to another host, and what moves with it. Has no side effects. Internal: not part of the
- * supported API.
+ * Decides how a VM moves to another host, and what moves with it. The VMs that can migrate live move first, one by one.
+ * The others then move in one {@link OfflineMove}. A plan describes only what is left to do, so the caller plans again
+ * after each step. Has no side effects. Internal: not part of the supported API.
  *
- * @param vms the VM, followed by the VMs that must move with it because they share volumes
+ * @param method {@code LIVE} if the next VM migrates live
+ * @param vms the VM, followed by the VMs of its host that must move with it because they share volumes
+ * @param live the VMs among them that migrate live
  * @param restarts the VMs among them that must be shut down first
  * @param demand what the target must offer to all of them
  */
-public record MovePlan(Method method, List<String> vms, List<String> volumes, Set<String> restarts, Demand demand) {
+public record MovePlan(
+        Method method, List<String> vms, List<String> volumes, List<String> live, Set<String> restarts, Demand demand) {
     /** The ways in which a VM can move. */
     public enum Method {
         LIVE,
@@ -51,50 +61,148 @@ public record MovePlan(Method method, List<String> vms, List<String> volumes, Se
      * @throws ClusterException with the obstacle
      */
     public static MovePlan of(Picture picture, String vm, Map<String, VmView> views, Restart restart) {
-        VmView view = views.get(vm);
-        if (!isStopped(view) && restart != Restart.ALWAYS) {
-            try {
-                picture.requireMovable(vm);
-                VmEntry entry = picture.vms().get(vm);
-                String hypervisor = view == null ? "" : view.hypervisorName();
-                return new MovePlan(
-                        Method.LIVE,
-                        List.of(vm),
-                        volumesOf(picture, List.of(vm)),
-                        Set.of(),
-                        Demand.of(picture, entry, hypervisor));
-            } catch (ClusterException notLive) {
-                if (!picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)) {
-                    throw notLive;
-                }
-                return offline(picture, vm, views, restart, notLive.getMessage());
-            }
-        }
-        picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
-        return offline(picture, vm, views, restart, null);
+        return of(picture, HostView.of(picture), vm, views, member -> restart);
     }
 
-    /** @param notLive why the VM cannot migrate live; null if it need not */
-    private static MovePlan offline(
-            Picture picture, String vm, Map<String, VmView> views, Restart restart, String notLive) {
-        List<String> group = sharingVolumes(picture, vm);
-        group.forEach(member -> requireUnbound(picture, picture.vms().get(member), views.get(member)));
-        Set<String> restarts = new TreeSet<>(group);
-        restarts.removeIf(member -> isStopped(views.get(member)));
-        List<String> protectedVms = restarts.stream()
-                .filter(member -> !DrainPlan.movesByRestart(picture.vms().get(member)))
+    static MovePlan of(
+            Picture picture,
+            List<HostView> hosts,
+            String vm,
+            Map<String, VmView> views,
+            Function<String, Restart> restart) {
+        String source = picture.placed(vm).host();
+        List<String> everywhere = sharingVolumes(picture, vm);
+        List<String> group = everywhere.stream()
+                .filter(member -> picture.placed(member).host().equals(source))
                 .toList();
-        if (restart == Restart.NEVER && !protectedVms.isEmpty()) {
-            String names = String.join(", ", protectedVms);
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    (protectedVms.contains(vm)
-                                    ? notLive
-                                    : "cannot move VM " + vm + ": it shares volumes with running VMs")
-                            + ". To restart " + names + " on the target, run 'stardust migrate " + vm
-                            + " --restart', or drain the host with --allow-restart");
+        List<String> running =
+                group.stream().filter(member -> !isStopped(views.get(member))).toList();
+        List<String> live = running.stream()
+                .filter(member -> restart.apply(member) != Restart.ALWAYS
+                        && picture.whyNotLive(member).isEmpty())
+                .toList();
+        Set<String> restarts = new TreeSet<>(running);
+        live.forEach(restarts::remove);
+        if (live.size() < group.size()) {
+            if (!picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
+                    && restarts.contains(vm)
+                    && restart.apply(vm) != Restart.ALWAYS) {
+                picture.requireMovable(vm);
+            }
+            picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
         }
-        return new MovePlan(Method.OFFLINE, group, volumesOf(picture, group), restarts, demandOf(picture, group));
+        group.stream()
+                .filter(member -> !live.contains(member))
+                .forEach(member -> requireUnbound(picture, picture.vms().get(member), views.get(member)));
+        for (String member : restarts) {
+            if (restart.apply(member) == Restart.NEVER
+                    && !DrainPlan.movesByRestart(picture.vms().get(member))) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        (member.equals(vm)
+                                        ? ""
+                                        : "VM " + vm + " must move with " + member + ", because they share volumes: ")
+                                + picture.whyNotLive(member).orElseThrow() + ". To restart "
+                                + String.join(", ", running)
+                                + " on the target, run 'stardust migrate " + vm
+                                + " --restart', or drain the host with --allow-restart");
+            }
+        }
+        Demand demand = together(
+                hosts,
+                group.stream()
+                        .map(member -> live.contains(member)
+                                ? Demand.of(
+                                        picture,
+                                        picture.vms().get(member),
+                                        views.containsKey(member)
+                                                ? views.get(member).hypervisorName()
+                                                : "")
+                                : demandToBoot(picture, member))
+                        .toList());
+        return new MovePlan(
+                live.isEmpty() ? Method.OFFLINE : Method.LIVE,
+                group,
+                volumesOf(picture, group),
+                live,
+                restarts,
+                demand.bound(
+                        otherHost(picture, everywhere, source)
+                                .map(picture::hostName)
+                                .orElse(""),
+                        Set.of()));
+    }
+
+    /** Returns the host to which an unfinished move has taken some of these VMs or their volumes. */
+    private static Optional<String> otherHost(Picture picture, List<String> vms, String source) {
+        return Stream.concat(
+                        volumesOf(picture, vms).stream()
+                                .flatMap(volume -> picture.find(Kind.VOLUMES, volume).stream())
+                                .flatMap(volume -> Stream.of(volume.host(), volume.copyOn())),
+                        vms.stream().map(vm -> picture.placed(vm).host()))
+                .filter(host -> host != null && !host.equals(source))
+                .findFirst();
+    }
+
+    /** Returns the VM that moves next. */
+    public String next() {
+        return (live.isEmpty() ? vms : live).get(0);
+    }
+
+    /** Returns the next step, or empty if that is the live migration of {@link #next}. */
+    public Optional<OfflineMove> offlineStep(Picture picture, String target, String why) {
+        Predicate<String> missing = volume -> !OfflineMove.isOn(picture, volume, target);
+        if (live.isEmpty()) {
+            return Optional.of(OfflineMove.of(
+                    picture, vms, volumes.stream().filter(missing).toList(), target, why));
+        }
+        List<String> toCopy = picture.vms().get(next()).spec().extras().volumes().stream()
+                .filter(VolumeMount::readOnly)
+                .map(VolumeMount::name)
+                .filter(missing)
+                .toList();
+        return toCopy.isEmpty() ? Optional.empty() : Optional.of(OfflineMove.copyOf(picture, toCopy, target, why));
+    }
+
+    /** Fails with REFUSED if a move of several steps could not finish on this host. The scheduler checks each step too. */
+    public void requireTarget(Picture picture, String target) {
+        if (!demand.host().isEmpty() && !demand.host().equals(picture.hostName(target))) {
+            throw refused(
+                    vms.get(0),
+                    "an unfinished move has taken its volumes, or VMs that share them, to " + demand.host()
+                            + ". Run 'stardust migrate " + vms.get(0) + " --to " + demand.host() + "' first");
+        }
+        if (!live.isEmpty()
+                && (vms.size() > 1 || offlineStep(picture, target, null).isPresent())) {
+            HostView host = HostView.find(HostView.of(picture), target);
+            requireNoObstacle(host, host.obstacle(demand));
+        }
+    }
+
+    /** Fails with REFUSED if the target has an obstacle. */
+    public static void requireNoObstacle(HostView target, Optional<String> obstacle) {
+        if (obstacle.isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "host " + target.name() + " " + obstacle.get() + ": choose another target host");
+        }
+    }
+
+    /** Fails with CONFLICT while a volume, or one of its VMs, is moving. */
+    public static void requireNotMoving(Picture picture, String volume) {
+        if (picture.isRelocating(MoveEntry.nameOfVolume(volume))
+                || picture.usersOf(volume).stream()
+                        .anyMatch(vm -> picture.goingTo(vm).isPresent())) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "volume " + volume + " is already being moved: wait for that move to finish");
+        }
+    }
+
+    /** Returns the reservation of a volume that is being copied for a VM's migration, if there is one. */
+    public static Optional<String> copyInProgress(Picture picture, String vm) {
+        return volumesOf(picture, List.of(vm)).stream()
+                .map(MoveEntry::nameOfVolume)
+                .filter(picture::isRelocating)
+                .findFirst();
     }
 
     private static void requireUnbound(Picture picture, VmEntry vm, VmView view) {
@@ -133,7 +241,7 @@ public record MovePlan(Method method, List<String> vms, List<String> volumes, Se
     }
 
     /** Returns the VM, and all VMs that are connected to it through shared volumes. */
-    private static List<String> sharingVolumes(Picture picture, String vm) {
+    public static List<String> sharingVolumes(Picture picture, String vm) {
         List<String> group = new ArrayList<>(List.of(vm));
         Set<String> seen = new HashSet<>();
         for (int i = 0; i < group.size(); i++) {
@@ -154,18 +262,23 @@ public record MovePlan(Method method, List<String> vms, List<String> volumes, Se
                 .toList();
     }
 
-    /** Returns one demand for VMs that boot on the same target. The preferences are those of the first. */
-    public static Demand demandOf(Picture picture, List<String> vms) {
-        List<Demand> each = vms.stream()
-                .map(picture.vms()::get)
-                .map(vm -> Demand.of(picture, vm, vm.spec().needs()))
-                .toList();
+    /** Returns one demand for VMs that boot on the same target. */
+    public static Demand demandOf(Picture picture, List<HostView> hosts, List<String> vms) {
+        return together(hosts, vms.stream().map(vm -> demandToBoot(picture, vm)).toList());
+    }
+
+    private static Demand demandToBoot(Picture picture, String vm) {
+        VmEntry entry = picture.vms().get(vm);
+        return Demand.of(picture, entry, entry.spec().needs());
+    }
+
+    /** The preferences are those of the first. */
+    private static Demand together(List<HostView> hosts, List<Demand> each) {
         Demand first = each.get(0);
         if (each.size() == 1) {
             return first;
         }
-        Map<String, HostView> hosts =
-                HostView.of(picture).stream().collect(Collectors.toMap(HostView::id, host -> host));
+        Map<String, HostView> byId = hosts.stream().collect(Collectors.toMap(HostView::id, host -> host));
         return new Demand(
                 first.vm(),
                 host -> each.stream()
@@ -179,7 +292,7 @@ public record MovePlan(Method method, List<String> vms, List<String> volumes, Se
                 first.liking(),
                 first.shunned(),
                 host -> each.stream()
-                        .flatMap(vm -> hosts.get(host).obstacle(vm).map(why -> why + ", for VM " + vm.vm()).stream())
+                        .flatMap(vm -> byId.get(host).obstacle(vm).map(why -> why + ", for VM " + vm.vm()).stream())
                         .findFirst());
     }
 
@@ -212,15 +325,19 @@ public record MovePlan(Method method, List<String> vms, List<String> volumes, Se
         }
     }
 
-    /** Returns the id of the host with the fewest volumes, other than the volume's own. Fails with REFUSED if none takes volumes. */
-    public static String chooseTargetOfVolume(List<HostView> hosts, String volume) {
-        return hosts.stream()
+    /** Returns the ids of the hosts that could take a volume, starting with the one that has the fewest volumes. Fails with REFUSED if there is none. */
+    public static List<String> targetsOfVolume(List<HostView> hosts, String volume) {
+        List<String> targets = hosts.stream()
                 .filter(host -> host.closed().isEmpty() && !host.volumes().contains(volume))
-                .min(Comparator.<HostView>comparingInt(host -> host.volumes().size())
+                .sorted(Comparator.<HostView>comparingInt(host -> host.volumes().size())
                         .thenComparing(HostView::name))
                 .map(HostView::id)
-                .orElseThrow(() -> new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot move volume " + volume + ": no other host takes volumes. See 'stardust node ls'"));
+                .toList();
+        if (targets.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot move volume " + volume + ": no other host takes volumes. See 'stardust node ls'");
+        }
+        return targets;
     }
 }

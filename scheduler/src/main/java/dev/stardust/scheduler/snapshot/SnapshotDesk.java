@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
@@ -245,6 +246,13 @@ public final class SnapshotDesk {
     /** Like {@link #keep}, but leaves the check for host directories to the host. */
     public CompletionStage<BaseSaver.Saved> keepToPack(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
+        // The host would save a volume that it lacks as an empty one.
+        picture.vms()
+                .get(vm)
+                .spec()
+                .extras()
+                .volumes()
+                .forEach(mount -> ReadOnlyCopy.requirePresent(picture, vm, mount, host));
         return this.<BaseSaver.Saved>ask(
                         picture, host, "saving VM " + vm, told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {

@@ -21,6 +21,7 @@ import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
@@ -191,5 +192,13 @@ final class MoveOfflineTest {
         assertEquals(
                 ErrorCode.CONFLICT,
                 assertThrows(ClusterException.class, () -> plan(second)).code());
+    }
+
+    @Test
+    void theFieldsOfReadOnlyCopiesAndWakesKeepTheirFormat() {
+        assertEquals(
+                "{\"host\":\"a\",\"sizeMib\":64,\"copyOn\":\"b\"}",
+                Kind.VOLUMES.write(new VolumeEntry("a", 64).withCopyOn("b")));
+        assertEquals("{\"epoch\":2,\"why\":\"\",\"woken\":true}", Kind.ARRIVALS.write(new ArrivalEntry(2, "", true)));
     }
 }

@@ -73,15 +73,19 @@ final class DrainPlanTest {
         return new VmView(vm, state, "", 1, 0, "", 0, "kvm", null, null, true, 0);
     }
 
-    private static Op[] sharingAVolume() {
+    private static Op[] sharingAVolume(Op... more) {
         ResolvedSpec web = SPEC.withVolumes(List.of(new VolumeMount("data", "/data", true, 64)));
-        return new Op[] {
-            Kind.VMS.put("web", new VmEntry(web, "", "", null, null)),
-            Kind.VMS.put("db", new VmEntry(web.toBuilder().name("db").build(), "", "", null, null)),
-            Kind.PLACEMENTS.put("db", new Placement("source", 1)),
-            Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
-            Kind.VOLUMES.put("spare", new VolumeEntry("source", 64))
-        };
+        return Stream.concat(
+                        Stream.of(
+                                Kind.VMS.put("web", new VmEntry(web, "", "", null, null)),
+                                Kind.VMS.put(
+                                        "db",
+                                        new VmEntry(web.toBuilder().name("db").build(), "", "", null, null)),
+                                Kind.PLACEMENTS.put("db", new Placement("source", 1)),
+                                Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
+                                Kind.VOLUMES.put("spare", new VolumeEntry("source", 64))),
+                        Stream.of(more))
+                .toArray(Op[]::new);
     }
 
     private static DrainPlan plan(Picture picture, DrainEntry drain, String webState, String dbState) {
@@ -103,14 +107,15 @@ final class DrainPlanTest {
         assertEquals(List.of("data"), stopped.volumes());
         assertEquals(Set.of(), stopped.restarts());
 
-        DrainPlan refused = plan(picture, new DrainEntry(null), "running", "stopped");
+        Picture older = picture(sharingAVolume(host("target", 1024, HostEntry.OFFLINE_MOVE_LEVEL)));
+        DrainPlan refused = plan(older, new DrainEntry(null), "running", "stopped");
         assertEquals(List.of(Fate.RESTS, Fate.STAYS), fates(refused));
         refused.vms().forEach(step -> assertTrue(step.why().contains("To restart web on the target"), step.why()));
 
         DrainEntry allowed = new DrainEntry(null).allowingRestart();
         assertEquals(
                 Set.of("web"),
-                plan(picture, allowed, "running", "stopped")
+                plan(older, allowed, "running", "stopped")
                         .moveOf("db")
                         .orElseThrow()
                         .restarts());
@@ -118,12 +123,39 @@ final class DrainPlanTest {
     }
 
     @Test
+    void onlyTheVmOfAGroupThatCannotMigrateIsRestarted() {
+        DrainEntry drain = new DrainEntry(null).allowingRestart().restarting("db");
+        MovePlan move = plan(picture(sharingAVolume()), drain, "running", "running")
+                .moveOf("db")
+                .orElseThrow();
+        assertEquals(List.of("web"), move.live());
+        assertEquals(Set.of("db"), move.restarts());
+    }
+
+    @Test
+    void aFailedStepHoldsUpTheWholeGroup() {
+        for (String failed : List.of("db", MoveEntry.nameOfVolume("data"))) {
+            DrainEntry drain = new DrainEntry(null).withFailedMove(failed, "disk full", Set.of());
+            assertEquals(
+                    List.of(Fate.STUCK, Fate.STUCK),
+                    fates(plan(picture(sharingAVolume()), drain, "running", "running")));
+        }
+    }
+
+    @Test
+    void aVolumeHasEveryOpenHostAsATarget() {
+        Picture picture =
+                picture(sharingAVolume(host("third", 1024, HostEntry.LEVEL), Kind.ALIVE.put("third", "boot")));
+        assertEquals(
+                List.of("target", "third"),
+                plan(picture, new DrainEntry(null), "stopped", "stopped").targetsOf("spare"));
+    }
+
+    @Test
     void aGroupNeedsMemoryForAllItsVms() {
         Picture roomy = picture(sharingAVolume());
         int oneMib = roomy.costMib(roomy.vms().get("web"), "target");
-        Op[] tight = Stream.concat(
-                        Stream.of(sharingAVolume()), Stream.of(host("target", 2 * oneMib - 1, HostEntry.LEVEL)))
-                .toArray(Op[]::new);
+        Op[] tight = sharingAVolume(host("target", 2 * oneMib - 1, HostEntry.LEVEL));
         assertEquals(
                 List.of(Fate.RESTS, Fate.RESTS),
                 fates(plan(picture(tight), new DrainEntry(null), "stopped", "stopped")));

@@ -55,6 +55,11 @@ public interface Care {
         return null;
     }
 
+    /** Fails if a VM that is about to boot cannot mount its volumes on this host. */
+    default CompletionStage<Void> checkVolumes(VmRecord vm) {
+        return CompletableFuture.completedStage(null);
+    }
+
     /** Returns the cluster's volumes as the leader confirms them, or empty without a leader. Blocks. */
     default Optional<Map<String, VolumeEntry>> volumes() {
         return Optional.empty();

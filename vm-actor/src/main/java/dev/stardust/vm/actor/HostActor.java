@@ -425,7 +425,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                             "another copy of VM " + vm.name() + " is still on that host: try again shortly");
                 }
             }
-            Runnable unlock = volumes.lockForMove(m.volumes(), m.vms());
+            Runnable unlock = volumes.lockForMove(m.volumes(), m.allowsReaders());
             m.arriving()
                     .forEach(vm ->
                             spawn(vm, VmActor.resume(services, getContext().getSelf(), vm, vm.state(), null)));

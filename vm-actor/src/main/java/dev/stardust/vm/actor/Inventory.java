@@ -5,6 +5,7 @@ import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -183,7 +184,7 @@ public final class Inventory {
                         .volumes()
                         .forEach(volume -> volumes.put(volume.name(), reclaimed(self, volume, picture, held)));
             } else {
-                then.add(Kind.LEFT_BEHIND.put(self + "/" + vm, Long.toString(record.epoch())));
+                then.add(Kind.LEFT_BEHIND.put(LeftBehind.name(self, vm), Long.toString(record.epoch())));
             }
         });
         volumes.forEach((name, volume) -> then.add(Kind.VOLUMES.put(name, volume)));

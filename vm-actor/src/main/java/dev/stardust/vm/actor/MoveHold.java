@@ -24,8 +24,9 @@ import org.apache.pekko.actor.typed.ActorRef;
 public final class MoveHold {
     private static final long ACTOR_TIMEOUT_S = 120;
 
-    /** Locks volumes that only these VMs use, and adds the VMs that arrive. The result unlocks the volumes. */
-    record Lock(List<String> volumes, Set<String> vms, List<VmRecord> arriving, CompletableFuture<Runnable> unlock)
+    /** Locks volumes that no running VM uses, or that VMs only read, and adds the VMs that arrive. The result unlocks the volumes. */
+    record Lock(
+            List<String> volumes, boolean allowsReaders, List<VmRecord> arriving, CompletableFuture<Runnable> unlock)
             implements HostActor.Command {}
 
     private record Held(VmContext vm, Operation operation, VmRecord record) {}
@@ -81,6 +82,9 @@ public final class MoveHold {
             hold(vm, OperationKind.MIGRATE_OUT);
         }
         lock(List.of());
+        if (move.copies()) {
+            return List.of(); // The copy must have exactly the content that the readers see.
+        }
         for (String volume : move.volumes()) {
             volumes().setAsideLeftover(volume);
             host.services().replicas.ifPresent(replicas -> replicas.restoreIfStale(volume));
@@ -149,7 +153,7 @@ public final class MoveHold {
 
     private void lock(List<VmRecord> arriving) {
         CompletableFuture<Runnable> locked = new CompletableFuture<>();
-        actor.tell(new Lock(move.volumes(), move.vms().keySet(), arriving, locked));
+        actor.tell(new Lock(move.volumes(), move.copies() && self.equals(move.source()), arriving, locked));
         Runnable unlockVolumes = await(locked);
         VolumeHolds.Hold background = volumes().holds().hold(move.volumes());
         unlock = () -> {
@@ -171,9 +175,9 @@ public final class MoveHold {
         // A failover may have assigned the VMs to the target, which must not keep a partial copy.
         boolean usable = source || stored;
         try {
-            for (String volume : unlock == null ? List.<String>of() : move.volumes()) {
+            for (String volume : unlock == null || (source && move.copies()) ? List.<String>of() : move.volumes()) {
                 if (leftBehind || (usable && OfflineMove.isOn(outcome, volume, self))) {
-                    MoveMark.MOVING.clear(volumes().folder(volume));
+                    MoveMark.clearIfOwned(outcome, volume, self, volumes().folder(volume));
                 } else {
                     volumes().setAsideLeftover(volume);
                     volumes().delete(volume);

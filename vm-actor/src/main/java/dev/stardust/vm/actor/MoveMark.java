@@ -1,6 +1,8 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -9,7 +11,7 @@ import java.util.Locale;
 
 /** An empty file in the directory of a volume, from which a restarted node learns that a move was interrupted. */
 enum MoveMark {
-    /** Two hosts may have the volume, and only its owner keeps it. */
+    /** Two hosts may have the volume, and only those that the cluster state names keep it. */
     MOVING,
     /** The volume has not arrived completely. */
     INCOMPLETE;
@@ -33,6 +35,15 @@ enum MoveMark {
     void clear(Path directory) throws IOException {
         if (Files.deleteIfExists(in(directory))) {
             NativeFile.syncDirectory(directory);
+        }
+    }
+
+    /** Clears {@link #MOVING} on a host that keeps a volume. A read-only copy stays marked, because the owner may revoke it. */
+    static void clearIfOwned(Picture picture, String volume, String self, Path directory) throws IOException {
+        if (picture.find(Kind.VOLUMES, volume)
+                .filter(entry -> self.equals(entry.copyOn()))
+                .isEmpty()) {
+            MOVING.clear(directory);
         }
     }
 }

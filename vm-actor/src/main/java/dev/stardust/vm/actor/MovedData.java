@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
@@ -176,6 +177,16 @@ public final class MovedData {
         return (int) Math.min(BLOCK_BYTES, part.sizeBytes() - block * BLOCK_BYTES);
     }
 
+    /** Fails unless this host's disk has space for the blocks of these parts. */
+    public void requireSpace(List<Part> parts) throws IOException {
+        long bytes = parts.stream().mapToLong(Part::blocks).sum() * BLOCK_BYTES;
+        long missing = FreeSpaceReserve.missing(host.data, bytes);
+        if (missing > 0) {
+            throw new IOException("its disk needs " + ((missing >> 20) + 1)
+                    + " MiB more free space. Free space there, or choose another target host");
+        }
+    }
+
     /** Creates a part with its original content. */
     public Writer create(Part part) throws IOException {
         if (part.type() == Type.FILE) {
@@ -251,7 +262,7 @@ public final class MovedData {
             if (MoveMark.INCOMPLETE.isSet(directory) || (MoveMark.MOVING.isSet(directory) && !stays)) {
                 volumes.delete(volume);
             } else {
-                MoveMark.MOVING.clear(directory);
+                MoveMark.clearIfOwned(picture, volume, self, directory);
             }
         }
     }

@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
@@ -14,6 +15,7 @@ import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.volume.HostVolumes;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -24,7 +26,8 @@ import java.util.function.Function;
 
 /**
  * The named volumes of a VM and their replication. In a migration, the target creates each volume from the manifest of
- * its lowest layer, and the workers transfer all later writes. The commit decides which host owns the volumes.
+ * its lowest layer, and the workers transfer all later writes. The commit decides which host owns the volumes. The target
+ * already has a {@link ReadOnlyCopy} of each volume that the VM only reads.
  */
 record VolumeHook(HostServices host) implements VmHook {
     /** Extra fields in the JSON of a migration offer, next to those of the VM's spec. */
@@ -50,14 +53,17 @@ record VolumeHook(HostServices host) implements VmHook {
         if (start.source() instanceof StartSource.Wake) {
             resumeReplication(vm);
         }
-        return host.replicas
-                .filter(replicas -> !start.source().continuesGuest())
-                .map(replicas -> replicas.prepare(vm.spec(), vm.epoch()))
-                .orElse(CompletableFuture.completedStage(null))
+        return (start.source().continuesGuest() ? CompletableFuture.<Void>completedStage(null) : prepareBoot(vm))
                 .thenCompose(synced -> host.blocking.get(() -> host.disks.hold(mounts(vm))))
                 .thenCompose(hold -> CompletableFuture.completedStage(start)
                         .thenCompose(next)
                         .whenComplete((machine, failure) -> hold.close()));
+    }
+
+    private CompletionStage<Void> prepareBoot(VmRecord vm) {
+        return host.care.checkVolumes(vm).thenCompose(mountable -> host.replicas
+                .map(replicas -> replicas.prepare(vm.spec(), vm.epoch()))
+                .orElse(CompletableFuture.completedStage(null)));
     }
 
     @Override
@@ -98,6 +104,10 @@ record VolumeHook(HostServices host) implements VmHook {
                 .current()
                 .thenCompose(picture -> host.blocking.run(() -> {
                     for (VolumeMount volume : mounts(move.vm())) {
+                        if (volume.readOnly()) {
+                            requireCopy(picture, volume.name(), move.self());
+                            continue;
+                        }
                         Origin origin = origins.get(volume.name());
                         if (origin == null || !isElsewhere(picture, volume, move)) {
                             throw new IOException("cannot migrate volume " + volume.name() + " to this host");
@@ -106,6 +116,13 @@ record VolumeHook(HostServices host) implements VmHook {
                     }
                     resumeReplication(move.vm());
                 }));
+    }
+
+    private void requireCopy(Picture picture, String volume, String self) throws IOException {
+        if (!OfflineMove.isOn(picture, volume, self)
+                || Files.notExists(volumes().folder(volume))) {
+            throw new IOException("this host has no copy of the read-only volume " + volume + ": try again");
+        }
     }
 
     @Override
@@ -129,7 +146,7 @@ record VolumeHook(HostServices host) implements VmHook {
 
     private static boolean isElsewhere(Picture picture, VolumeMount volume, Move move) {
         return picture.find(Kind.VOLUMES, volume.name())
-                .filter(entry -> !entry.host().equals(move.self()))
+                .filter(entry -> !entry.isOn(move.self()))
                 .isPresent();
     }
 

@@ -25,6 +25,9 @@ final class VolumeLocks {
     private final Map<String, VolumeUse> vms = new TreeMap<>();
     /** The volumes with an operation in progress. */
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
+    /** The volumes that are being copied to another host. VMs may read them meanwhile. */
+    private final Set<String> copying = ConcurrentHashMap.newKeySet();
+
     /** The volumes that VMs will have after the operations in progress, by VM. */
     private final Map<String, VolumeUse> reserved = new HashMap<>();
 
@@ -49,8 +52,8 @@ final class VolumeLocks {
     /** Returns a message on why the VM cannot use these volumes now, or an empty string if it can. */
     synchronized String conflict(String vm, List<VolumeMount> wanted) {
         return wanted.stream()
+                .filter(mount -> busy.contains(mount.name()) || (!mount.readOnly() && copying.contains(mount.name())))
                 .map(VolumeMount::name)
-                .filter(busy::contains)
                 .map(VolumeLocks::busyMessage)
                 .findFirst()
                 .orElseGet(() -> VolumeUse.conflict(vm, wanted, uses()));
@@ -90,22 +93,29 @@ final class VolumeLocks {
         }
     }
 
-    /** Locks volumes for a move with these stopped VMs, and returns the action that unlocks them. Fails with CONFLICT. */
-    synchronized Runnable lockForMove(List<String> volumes, Set<String> moving) {
+    /**
+     * Locks volumes for a move, and returns the action that unlocks them. Fails with CONFLICT.
+     *
+     * @param allowsReaders whether VMs may read the volumes meanwhile
+     */
+    synchronized Runnable lockForMove(List<String> volumes, boolean allowsReaders) {
         for (String volume : volumes) {
-            List<String> others = VolumeUse.users(volume, uses()).stream()
-                    .filter(vm -> !moving.contains(vm))
-                    .toList();
-            if (busy.contains(volume) || !others.isEmpty()) {
+            String user = user(volume, allowsReaders);
+            if (isBusy(volume) || user != null) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        others.isEmpty()
+                        user == null
                                 ? busyMessage(volume)
-                                : "volume " + volume + " is still attached to " + String.join(", ", others));
+                                : "volume " + volume + " is in use by VM " + user + ": try again");
             }
         }
-        busy.addAll(volumes);
-        return () -> volumes.forEach(busy::remove);
+        Set<String> locked = allowsReaders ? copying : busy;
+        locked.addAll(volumes);
+        return () -> volumes.forEach(locked::remove);
+    }
+
+    private boolean isBusy(String volume) {
+        return busy.contains(volume) || copying.contains(volume);
     }
 
     /** Performs a volume operation, unless a running VM conflicts with it. */
@@ -138,7 +148,7 @@ final class VolumeLocks {
     }
 
     private <T> void exclusively(String volume, Supplier<CompletionStage<T>> work, BiConsumer<VmReply, T> reply) {
-        if (!busy.add(volume)) {
+        if (copying.contains(volume) || !busy.add(volume)) {
             reply.accept(VmReply.failed("", ErrorCode.CONFLICT, busyMessage(volume)), null);
             return;
         }

@@ -1,9 +1,34 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.registry.Change;
+import java.util.List;
+
 /**
  * Records why a VM moved to its current host, under the cluster state key {@code arrivals/VM}. It is valid while the
  * VM's placement has the same epoch.
  *
  * @param why the reason, as shown to the user
+ * @param woken true if a user has woken the VM since the migration began, so that it must not return to sleep; else null
  */
-public record ArrivalEntry(long epoch, String why) {}
+public record ArrivalEntry(long epoch, String why, Boolean woken) {
+    /** Creates the entry of a VM that no user has woken. */
+    public ArrivalEntry(long epoch, String why) {
+        this(epoch, why, null);
+    }
+
+    /** Whether a user has woken a VM since its last migration began. Internal: not part of the supported API. */
+    public static boolean wasWoken(Picture picture, String vm) {
+        return picture.find(Kind.ARRIVALS, vm).map(ArrivalEntry::woken).isPresent();
+    }
+
+    /** Returns the transaction that records a user's wake request for both hosts of a migration. Internal: not part of the supported API. */
+    public static Change<Void> recordWake(Picture picture, String vm) {
+        return new Change<>(
+                List.of(picture.unchanged(Kind.ARRIVALS, vm)),
+                picture.find(Kind.ARRIVALS, vm).stream()
+                        .filter(entry -> entry.woken == null)
+                        .map(entry -> Kind.ARRIVALS.put(vm, new ArrivalEntry(entry.epoch, entry.why, true)))
+                        .toList(),
+                null);
+    }
+}

@@ -11,20 +11,34 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * A move of stopped VMs with their volumes, or of one unused volume, and its transactions. The move's reservations
+ * A move of stopped VMs with their volumes, or of one unused volume, and its transactions. It can also leave
+ * volumes on the source, and give the target a {@link ReadOnlyCopy} of them. The move's reservations
  * decide its outcome: it can commit only while it has all of them. Either host learns the outcome by releasing them and
  * then reading the cluster state. Internal: not part of the supported API.
  *
  * @param vms the placement epoch of each VM on the source
+ * @param volumes the volumes to send. The target already has the other volumes of the VMs
  * @param why a phrase such as "because node-1 is drained"; null if a user requested the move
+ * @param copies whether the source keeps the volumes, which running VMs may be reading
  */
 public record OfflineMove(
-        String id, String source, String target, Map<String, Long> vms, List<String> volumes, String why) {
+        String id,
+        String source,
+        String target,
+        Map<String, Long> vms,
+        List<String> volumes,
+        String why,
+        boolean copies) {
+    /** The prefix of the attempt id in the reservation that keeps a new copy until its first reader migrates. */
+    private static final String COPIED = "copied-";
+
     public OfflineMove {
         vms = Collections.unmodifiableMap(new TreeMap<>(vms));
         volumes = List.copyOf(volumes);
@@ -37,12 +51,23 @@ public record OfflineMove(
                 : picture.placed(vms.get(0)).host();
         Map<String, Long> epochs = new TreeMap<>();
         vms.forEach(vm -> epochs.put(vm, picture.placed(vm).epoch()));
-        return new OfflineMove(MoveEntry.RELOCATION + UUID.randomUUID(), source, target, epochs, volumes, why);
+        return new OfflineMove(MoveEntry.RELOCATION + UUID.randomUUID(), source, target, epochs, volumes, why, false);
+    }
+
+    /** Creates a move that gives the target a read-only copy of these volumes, which are on one host. */
+    public static OfflineMove copyOf(Picture picture, List<String> volumes, String target, String why) {
+        OfflineMove move = of(picture, List.of(), volumes, target, why);
+        return new OfflineMove(move.id, move.source, target, Map.of(), volumes, why, true);
+    }
+
+    /** Whether no VM takes part. Each volume then has a reservation of its own. */
+    public boolean onlyVolumes() {
+        return vms.isEmpty();
     }
 
     /** Returns the names of the reservations. */
     public List<String> names() {
-        return vms.isEmpty() ? volumes.stream().map(MoveEntry::nameOfVolume).toList() : List.copyOf(vms.keySet());
+        return onlyVolumes() ? volumes.stream().map(MoveEntry::nameOfVolume).toList() : List.copyOf(vms.keySet());
     }
 
     private MoveEntry reservation() {
@@ -64,32 +89,31 @@ public record OfflineMove(
         if (hasFailedOver(picture, source, vms.keySet())) {
             return false;
         }
-        return vms.isEmpty()
+        return onlyVolumes()
                 ? isOn(picture, volumes.get(0), target)
                 : vms.entrySet().stream().anyMatch(vm -> picture.isAt(vm.getKey(), target, vm.getValue() + 1));
     }
 
     /** Whether one of these VMs has failed over from a host, which must still save its disks and volumes as a snapshot. */
     public static boolean hasFailedOver(Picture picture, String host, Collection<String> vms) {
-        return vms.stream()
-                .anyMatch(vm -> picture.find(Kind.LEFT_BEHIND, host + "/" + vm).isPresent());
+        return vms.stream().anyMatch(vm -> LeftBehind.isOn(picture, host, vm));
     }
 
-    /** Whether a host has a volume. */
+    /** Whether a host has a volume, or its read-only copy. */
     public static boolean isOn(Picture picture, String volume, String host) {
         return picture.find(Kind.VOLUMES, volume)
-                .filter(entry -> entry.host().equals(host))
+                .filter(entry -> entry.isOn(host))
                 .isPresent();
     }
 
-    /** Fails with CONFLICT unless everything is on the source, and no other VM uses the volumes. */
+    /** Fails with CONFLICT unless everything is on the source, and no VM would be separated from its volumes. */
     public void requireUnchanged(Picture picture) {
         vms.forEach((vm, epoch) -> {
             if (!picture.isAt(vm, source, epoch)) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " has moved, or was removed");
             }
             picture.vms().get(vm).spec().extras().volumes().stream()
-                    .filter(mount -> !volumes.contains(mount.name()))
+                    .filter(mount -> !volumes.contains(mount.name()) && !isOn(picture, mount.name(), target))
                     .findFirst()
                     .ifPresent(mount -> {
                         throw new ClusterException(
@@ -101,7 +125,10 @@ public record OfflineMove(
             if (!isOn(picture, volume, source)) {
                 throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " has moved, or was removed");
             }
-            if (!vms.keySet().containsAll(picture.usersOf(volume))) {
+            ReadOnlyCopy.requireNone(picture, volume);
+            List<String> others = new ArrayList<>(picture.usersOf(volume));
+            others.removeAll(ReadOnlyCopy.usersOn(picture, volume, target));
+            if (!copies && !vms.keySet().containsAll(others)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "volume " + volume + " was just attached to another VM: try again");
             }
@@ -114,10 +141,20 @@ public record OfflineMove(
         for (String vm : vms.keySet()) {
             Stream.of(Kind.PLACEMENTS, Kind.VMS, Kind.GUARDS).forEach(kind -> when.add(picture.unchanged(kind, vm)));
         }
-        for (String volume : volumes) {
+        for (String volume : allVolumes(picture)) {
             Stream.of(Kind.VOLUMES, Kind.REPLICAS).forEach(kind -> when.add(picture.unchanged(kind, volume)));
         }
         return when;
+    }
+
+    /** Returns the volumes to send, and the other volumes of the VMs. */
+    public Set<String> allVolumes(Picture picture) {
+        Set<String> all = new TreeSet<>(volumes);
+        vms.keySet().stream()
+                .flatMap(vm -> picture.find(Kind.VMS, vm).stream())
+                .flatMap(vm -> vm.spec().extras().volumes().stream())
+                .forEach(mount -> all.add(mount.name()));
+        return all;
     }
 
     /** Returns the transaction that creates the reservations, or renews them. */
@@ -139,11 +176,12 @@ public record OfflineMove(
     public Change<Void> release(Picture picture, String failure) {
         List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.DRAINS, source)));
         List<Op> then = new ArrayList<>();
-        for (String name : reserved(picture)) {
+        List<String> reserved = reserved(picture);
+        for (String name : reserved) {
             when.add(picture.unchanged(Kind.BOOKINGS, name));
             then.add(Kind.BOOKINGS.delete(name));
         }
-        if (!failure.isEmpty() && isReserved(picture)) {
+        if (!failure.isEmpty() && reserved.equals(names())) {
             then.addAll(DrainEntry.recordFailure(picture, source, names(), failure));
         }
         return new Change<>(when, then, null);
@@ -155,6 +193,19 @@ public record OfflineMove(
             return new Change<>(List.of(), List.of(), null);
         }
         requireUnchanged(picture);
+        return new Change<>(unchanged(picture), copies ? recordCopies(picture) : assignToTarget(picture), null);
+    }
+
+    private List<Op> recordCopies(Picture picture) {
+        List<Op> then = new ArrayList<>();
+        for (String volume : volumes) {
+            then.add(Kind.VOLUMES.put(volume, picture.volumes().get(volume).withCopyOn(target)));
+            then.addAll(new MoveEntry(COPIED + id, target, null).reserve(MoveEntry.nameOfVolume(volume)));
+        }
+        return then;
+    }
+
+    private List<Op> assignToTarget(Picture picture) {
         List<Op> then = new ArrayList<>();
         names().forEach(name -> then.add(Kind.BOOKINGS.delete(name)));
         String how = "it was moved with its disks from " + picture.hostName(source) + ", "
@@ -173,7 +224,7 @@ public record OfflineMove(
                     .filter(replica -> replica.holder().equals(source))
                     .ifPresent(replica -> then.add(Kind.REPLICAS.put(volume, replica.heldBy(target))));
         }
-        return new Change<>(unchanged(picture), then, null);
+        return then;
     }
 
     /**

@@ -8,7 +8,6 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -404,19 +403,19 @@ public final class Picture {
 
     /** Fails with REFUSED unless a VM can migrate, with its volumes. */
     public void requireMovable(String vm) {
+        SaveRestrictions.refuse(whyNotLive(vm));
+    }
+
+    /** Returns why a VM cannot migrate live, or empty. Internal: not part of the supported API. */
+    public Optional<String> whyNotLive(String vm) {
         ResolvedSpec spec = vms().get(vm).spec();
-        spec.requireSavable();
-        for (VolumeMount volume : spec.extras().volumes()) {
-            requireUpgraded();
-            if (volume.readOnly() || usersOf(volume.name()).size() > 1) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot move VM " + vm + ": its volume " + volume.name() + " is "
-                                + (volume.readOnly()
-                                        ? "read-only"
-                                        : "shared by " + String.join(", ", usersOf(volume.name())))
-                                + ". A volume can move live only with a VM that is its only user and mounts it read-write");
-            }
-        }
+        return SaveRestrictions.whyUnsavable(spec).or(() -> spec.extras().volumes().stream()
+                .filter(volume -> !allHaveLevel(
+                        volume.readOnly() || usersOf(volume.name()).size() > 1
+                                ? HostEntry.LIVE_MOVE_LEVEL
+                                : HostEntry.UPKEEP_LEVEL))
+                .findFirst()
+                .map(volume -> "cannot migrate VM " + vm + " live with its volume " + volume.name()
+                        + ": a host runs an older Stardust version that does not support this. Upgrade it first"));
     }
 }

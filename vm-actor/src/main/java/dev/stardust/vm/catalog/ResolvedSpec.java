@@ -376,7 +376,8 @@ public record ResolvedSpec(
      */
     public ResolvedSpec saved(
             List<Disk> savedDisks, List<VolumeMount> savedVolumes, String savedMemory, String savedState) {
-        return withoutSavedState()
+        return toBuilder()
+                .withoutSavedState()
                 .disks(savedDisks)
                 .extras(extras.withVolumes(savedVolumes))
                 .memory(savedMemory)
@@ -427,17 +428,13 @@ public record ResolvedSpec(
     }
 
     ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
-        return withoutSavedState()
+        return toBuilder()
+                .withoutSavedState()
                 .name(newName)
                 .disks(newDisks)
                 .networks(newNetworks)
                 .extras(extras.withHardware(null))
                 .build();
-    }
-
-    /** Returns a builder for a copy that refers to no saved memory or device state. */
-    private ResolvedSpecBuilder withoutSavedState() {
-        return toBuilder().base(null).memory(null).state(null).itself(null);
     }
 
     /** Returns a copy with other boot settings. */
@@ -596,23 +593,6 @@ public record ResolvedSpec(
 
     /** Returns a builder with the values of this record. */
     public ResolvedSpecBuilder toBuilder() {
-        return builder()
-                .name(name)
-                .memoryMib(memoryMib)
-                .cpus(cpus)
-                .boot(boot)
-                .disks(disks)
-                .networks(networks)
-                .extras(extras)
-                .base(base)
-                .memory(memory)
-                .state(state)
-                .strict(strict)
-                .spread(spread)
-                .hypervisor(hypervisor)
-                .linux(linux)
-                .workload(workload)
-                .itself(itself)
-                .id(id);
+        return new ResolvedSpecBuilder(this);
     }
 }

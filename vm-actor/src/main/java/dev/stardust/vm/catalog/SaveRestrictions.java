@@ -15,8 +15,17 @@ public final class SaveRestrictions {
 
     /** Refuses a VM whose state cannot be saved. */
     static void requireSavable(ResolvedSpec vm) {
-        requireSavableDisks(vm);
-        requireSavableMemory(vm);
+        refuse(whyUnsavable(vm));
+    }
+
+    static Optional<String> whyUnsavable(ResolvedSpec vm) {
+        return biosObstacle(vm).or(() -> containerObstacle(vm)).or(() -> directoryObstacle(vm));
+    }
+
+    static void refuse(Optional<String> obstacle) {
+        if (obstacle.isPresent()) {
+            throw new ClusterException(ErrorCode.REFUSED, obstacle.get());
+        }
     }
 
     /** Whether a snapshot of the VM holds only its disks, whatever the request includes. */
@@ -27,36 +36,40 @@ public final class SaveRestrictions {
 
     /** Refuses a VM that {@link #savesOnlyDisks}. */
     public static void requireSavableMemory(ResolvedSpec vm) {
-        if (!vm.hypervisor().driver().has(Capability.SAVE_MEMORY)) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    vm.name()
-                            + " is a container, so it cannot be migrated live, and its memory cannot be saved. 'stardust snapshot create "
-                            + vm.name() + "' saves its disks, and 'stardust migrate' restarts it on another host");
-        }
-        requireNoFolders(vm);
+        refuse(containerObstacle(vm).or(() -> directoryObstacle(vm)));
+    }
+
+    private static Optional<String> containerObstacle(ResolvedSpec vm) {
+        return vm.hypervisor().driver().has(Capability.SAVE_MEMORY)
+                ? Optional.empty()
+                : Optional.of(vm.name()
+                        + " is a container, so it cannot be migrated live, and its memory cannot be saved. 'stardust snapshot create "
+                        + vm.name() + "' saves its disks, and 'stardust migrate' restarts it on another host");
     }
 
     /** Refuses a VM whose device state cannot be saved, and that no bundle can describe. */
     public static void requireSavableDisks(ResolvedSpec vm) {
-        if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "cannot save or live-migrate VM " + vm.name()
-                            + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
-        }
+        refuse(biosObstacle(vm));
+    }
+
+    private static Optional<String> biosObstacle(ResolvedSpec vm) {
+        return vm.boot().protocol() != BootSpec.Protocol.BIOS
+                ? Optional.empty()
+                : Optional.of("cannot save or live-migrate VM " + vm.name()
+                        + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
     }
 
     /** Refuses a VM that mounts a host directory. */
     public static void requireNoFolders(ResolvedSpec vm) {
-        if (!vm.extras().folders().isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "VM " + vm.name() + " mounts a host directory ("
-                            + vm.extras().folders().get(0).folder()
-                            + "), so it cannot be moved or cloned, and its memory cannot be saved. 'stardust snapshot"
-                            + " create " + vm.name() + "' and 'stardust pack " + vm.name() + "' save its disks");
-        }
+        refuse(directoryObstacle(vm));
+    }
+
+    private static Optional<String> directoryObstacle(ResolvedSpec vm) {
+        return vm.extras().folders().stream()
+                .findFirst()
+                .map(mount -> "VM " + vm.name() + " mounts a host directory (" + mount.folder()
+                        + "), so it cannot be moved or cloned, and its memory cannot be saved. 'stardust snapshot"
+                        + " create " + vm.name() + "' and 'stardust pack " + vm.name() + "' save its disks");
     }
 
     /** Refuses a VM that cannot become a base. */

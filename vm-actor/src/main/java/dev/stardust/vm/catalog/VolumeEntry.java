@@ -22,9 +22,30 @@ import java.util.stream.Stream;
  * @param mountable true if the cluster created its file system and no VM could write to it since, so that a host may
  *     mount it for a container; else null
  * @param id distinguishes the volume from earlier volumes of its name; null if an older version wrote the entry
+ * @param copyOn id of a second host that has the same content while the volume's readers migrate; else null. See
+ *     {@link ReadOnlyCopy}
  */
 public record VolumeEntry(
-        String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable, String id) {
+        String host,
+        int sizeMib,
+        String origin,
+        Boolean unfilled,
+        Boolean replicated,
+        Boolean mountable,
+        String id,
+        String copyOn) {
+    /** A volume that only one host has. */
+    public VolumeEntry(
+            String host,
+            int sizeMib,
+            String origin,
+            Boolean unfilled,
+            Boolean replicated,
+            Boolean mountable,
+            String id) {
+        this(host, sizeMib, origin, unfilled, replicated, mountable, id, null);
+    }
+
     /** A volume without an id. */
     public VolumeEntry(
             String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable) {
@@ -53,20 +74,20 @@ public record VolumeEntry(
 
     /** Returns a copy with another size. */
     public VolumeEntry sized(int mib) {
-        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id);
+        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id, copyOn);
     }
 
     /** Returns a copy that records whether the host has the initial content. */
     public VolumeEntry filled(boolean filled) {
-        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated, mountable, id);
+        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated, mountable, id, copyOn);
     }
 
     /** Returns a copy that containers can or cannot use. */
     public VolumeEntry withMountable(boolean may) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null, id);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null, id, copyOn);
     }
 
-    /** Returns a copy on another host. */
+    /** Returns the entry of the volume when only another host has it. */
     public VolumeEntry movedTo(String other) {
         return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable, id);
     }
@@ -78,11 +99,21 @@ public record VolumeEntry(
 
     /** Returns a copy with another id, or without one if {@code other} is null. */
     public VolumeEntry withId(String other) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other, copyOn);
+    }
+
+    /** Returns the entry with a read-only copy on another host, or without one if {@code other} is null. */
+    public VolumeEntry withCopyOn(String other) {
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, other);
+    }
+
+    /** Whether a host has the volume, or its read-only copy. */
+    public boolean isOn(String candidate) {
+        return candidate.equals(host) || candidate.equals(copyOn);
     }
 
     /**
-     * Extends a transaction that places a VM so that its volumes move too. Other transactions are returned unchanged.
+     * Extends a transaction that places a VM so that the volumes that it writes to move too. Other transactions are returned unchanged.
      */
     public static Txn along(Txn txn, String vm, RegistryState state) {
         String host = txn.then().stream()
@@ -99,6 +130,7 @@ public record VolumeEntry(
                 .map(entry -> entry.spec().extras().volumes())
                 .orElse(List.of())) {
             read(state, Kind.VOLUMES, mount.name())
+                    .filter(volume -> !mount.readOnly())
                     .ifPresent(volume -> then.add(Kind.VOLUMES.put(mount.name(), volume.movedTo(host))));
         }
         return new Txn(txn.requestId(), txn.when(), then, txn.otherwise());

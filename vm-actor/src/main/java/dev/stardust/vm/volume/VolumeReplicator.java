@@ -18,9 +18,11 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.spec.VolumeMount;
@@ -166,8 +168,12 @@ public final class VolumeReplicator implements AutoCloseable {
         if (catalog.now().find(Kind.REPLICAS, volume).isEmpty()) {
             return;
         }
-        ReplicaEntry copy = await(catalog.current()).find(Kind.REPLICAS, volume).orElse(null);
-        if (copy == null || (copy.holder().equals(self) && Files.exists(volumes.folder(volume)))) {
+        Picture picture = await(catalog.current());
+        ReplicaEntry copy = picture.find(Kind.REPLICAS, volume).orElse(null);
+        // While two hosts have the volume, both have the same content, and only one can be the holder.
+        boolean onTwoHosts =
+                picture.find(Kind.VOLUMES, volume).map(VolumeEntry::copyOn).isPresent();
+        if (copy == null || ((onTwoHosts || copy.holder().equals(self)) && Files.exists(volumes.folder(volume)))) {
             return;
         }
         WriterLease lease = chunks.store().lease();

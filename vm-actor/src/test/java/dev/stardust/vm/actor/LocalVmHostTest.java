@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.manifest.ImageImporter;
@@ -21,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongFunction;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -114,5 +116,16 @@ class LocalVmHostTest {
     @Test
     void cleanupSucceedsOnEmptyHost() throws IOException {
         host().removeLeftovers(Set.of());
+    }
+
+    @Test
+    void aMoveThatWouldNotFitOnTheDiskIsRefused() throws IOException {
+        MovedData data = new MovedData(host(), null);
+        LongFunction<List<MovedData.Part>> volume =
+                blocks -> List.of(new MovedData.Part(MovedData.Type.VOLUME, "data", "", "", blocks * 4096, blocks));
+        data.requireSpace(volume.apply(1));
+        String message = assertThrows(IOException.class, () -> data.requireSpace(volume.apply(1L << 45)))
+                .getMessage();
+        assertTrue(message.contains("MiB more free space"), message);
     }
 }

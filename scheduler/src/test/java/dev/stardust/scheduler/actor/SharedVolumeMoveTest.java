@@ -1,0 +1,221 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+
+/** The steps in which VMs that share a volume move, and what an interruption after each of them leaves. */
+final class SharedVolumeMoveTest {
+    private static final String RESERVATION = MoveEntry.nameOfVolume("data");
+
+    private final Map<String, VmView> views = new HashMap<>();
+    private RegistryState state = RegistryState.EMPTY;
+    private long index;
+
+    private Picture now() {
+        return Picture.of(state);
+    }
+
+    private void apply(Txn txn) {
+        state = state.apply(1, ++index, txn).state();
+    }
+
+    private void apply(Change<?> change) {
+        apply(new Txn("txn-" + index, change.when(), change.then()));
+    }
+
+    private void write(Op... ops) {
+        apply(new Change<>(List.of(), List.of(ops), null));
+    }
+
+    private void addVm(String name, String vmState, boolean readOnly) {
+        ResolvedSpec spec = new ResolvedSpec(
+                        name,
+                        64,
+                        Cpus.ONE,
+                        Boot.TEST_GUEST,
+                        List.of(),
+                        List.of(),
+                        Extras.NONE,
+                        null,
+                        null,
+                        null,
+                        false,
+                        "")
+                .withVolumes(List.of(new VolumeMount("data", "/data", readOnly, 64)));
+        write(
+                Kind.VMS.put(name, new VmEntry(spec, "", "", null, null)),
+                Kind.PLACEMENTS.put(name, new Placement("source", 1)));
+        views.put(name, new VmView(name, vmState, "", 1, 0, "", 0, "", null, null, false, 0));
+    }
+
+    @BeforeEach
+    void addHostsAndVolume() {
+        for (String host : List.of("source", "target", "third")) {
+            HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+            write(
+                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL)),
+                    Kind.ALIVE.put(host, "boot"));
+        }
+        write(
+                Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
+                Kind.REPLICAS.put("data", ReplicaEntry.of("source", "00")));
+    }
+
+    private MovePlan plan(String vm) {
+        return MovePlan.of(now(), vm, views, MovePlan.Restart.NEVER);
+    }
+
+    private OfflineMove runOfflineStep(String vm) {
+        OfflineMove move = plan(vm).offlineStep(now(), "target", null).orElseThrow();
+        apply(new MoveOffline(move, Set.of(), Terms.USUAL, null).plan(now()).change());
+        apply(move.commit(now()));
+        apply(move.release(now(), ""));
+        assertTrue(move.hasArrived(now()));
+        return move;
+    }
+
+    private Change<?> reserveMigration(String vm) {
+        return new Move(new Attempt("attempt-" + vm, vm, "source", "target", 1), null)
+                .plan(now())
+                .change();
+    }
+
+    private void migrate(String vm) {
+        apply(reserveMigration(vm));
+        List<Op> commit = List.of(Kind.PLACEMENTS.put(vm, new Placement("target", 2)), Kind.BOOKINGS.delete(vm));
+        apply(VolumeEntry.along(new Txn("commit-" + vm, List.of(), commit), vm, state));
+    }
+
+    private Optional<String> surplus() {
+        return ReadOnlyCopy.surplusHost(now(), "data");
+    }
+
+    private void boot(String vm) {
+        ReadOnlyCopy.requireMountable(
+                now(), now().vms().get(vm).spec(), now().placed(vm).host());
+    }
+
+    private static void assertRefused(String phrase, Executable request) {
+        String message = assertThrows(ClusterException.class, request).getMessage();
+        assertTrue(message.contains(phrase), message);
+    }
+
+    @Test
+    void readersMigrateOneByOneAndTheSourceKeepsTheVolumeUntilItsLastVmHasLeft() {
+        addVm("a", "running", true);
+        addVm("b", "running", true);
+        addVm("writer", "stopped", false);
+        assertRefused("no copy of its read-only volume", () -> reserveMigration("a"));
+        assertTrue(runOfflineStep("a").copies());
+        assertEquals(Optional.empty(), surplus(), "the copy waits for its first reader");
+        migrate("a");
+
+        assertEquals(Optional.empty(), surplus());
+        boot("a");
+        boot("b");
+        assertRefused("stardust migrate b", () -> boot("writer"));
+        assertRefused(
+                "it is moving", () -> new VolumePlan(now(), List.of(now().vms().get("a")), false));
+        assertRefused("--to target", () -> plan("b").requireTarget(now(), "third"));
+        assertEquals("source", plan("a").chooseTarget(now()), "the move can be reversed");
+
+        assertEquals(Optional.empty(), plan("writer").offlineStep(now(), "target", null));
+        migrate(plan("writer").next());
+        assertEquals(List.of(), runOfflineStep("writer").volumes());
+        assertEquals(List.of(), ReadOnlyCopy.release(now(), "data", "target").then());
+        apply(ReadOnlyCopy.release(now(), "data", "source"));
+        assertEquals(new VolumeEntry("target", 64), now().volumes().get("data"));
+        assertEquals("target", now().all(Kind.REPLICAS).get("data").holder());
+        boot("writer");
+    }
+
+    @Test
+    void aCopyThatNoReaderFollowsIsSurplus() {
+        addVm("a", "running", true);
+        runOfflineStep("a");
+        apply(reserveMigration("a"));
+        assertEquals(Optional.empty(), surplus());
+        write(Kind.BOOKINGS.delete("a"));
+        apply(ReadOnlyCopy.release(now(), "data", "target"));
+        assertEquals(new VolumeEntry("source", 64), now().volumes().get("data"));
+    }
+
+    @Test
+    void aMigrationAndTheReleaseOfItsCopyExcludeEachOther() {
+        addVm("a", "running", true);
+        runOfflineStep("a");
+        write(Kind.BOOKINGS.delete(RESERVATION));
+        RegistryState before = state;
+        Change<?> migration = reserveMigration("a");
+        Change<?> release = ReadOnlyCopy.release(now(), "data", "target");
+        apply(migration);
+        apply(release);
+        assertEquals("target", now().volumes().get("data").copyOn());
+
+        state = before;
+        index -= 2;
+        apply(release);
+        apply(migration);
+        assertEquals(Optional.empty(), now().goingTo("a"));
+    }
+
+    @Test
+    void aWriterTakesTheVolumeAlongAndTheStoppedVmsCannotBootUntilTheyFollow() {
+        addVm("a", "stopped", true);
+        addVm("writer", "running", false);
+        assertEquals(Optional.empty(), plan("a").offlineStep(now(), "target", null));
+        migrate(plan("a").next());
+        assertRefused("stardust migrate a --to target", () -> boot("a"));
+        assertEquals("target", plan("a").chooseTarget(now()));
+        assertEquals(List.of(), runOfflineStep("a").volumes());
+        boot("a");
+    }
+
+    @Test
+    void aWakeIsRememberedUntilTheNextMigration() {
+        addVm("a", "sleeping", false);
+        apply(reserveMigration("a"));
+        apply(ArrivalEntry.recordWake(now(), "a"));
+        assertTrue(ArrivalEntry.wasWoken(now(), "a"));
+        write(Kind.BOOKINGS.delete("a"));
+        apply(reserveMigration("a"));
+        assertFalse(ArrivalEntry.wasWoken(now(), "a"));
+    }
+}
