@@ -2,10 +2,13 @@ package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.fault.KillPhase;
 import dev.stardust.chaos.fault.KillPlan;
 import dev.stardust.chaos.fault.KillResult;
 import dev.stardust.chaos.fault.KillScope;
 import dev.stardust.chaos.fault.MigrationKill;
+import dev.stardust.chaos.fault.MoveKill;
+import dev.stardust.chaos.fault.MoveKind;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.fault.Victim;
 import dev.stardust.chaos.report.MachineDescription;
@@ -16,22 +19,28 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
 
-/** Implements {@code stardust soak kills}, which kills nodes during live migrations and checks recovery. */
+/** Implements {@code stardust soak kills}, which kills nodes during migrations and other moves, and checks recovery. */
 @Command(
         name = "kills",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak kills --times 2",
-        description = "Kill the source, the target or the leader during live migrations, and check that the"
+        description = "Kill the source, the target or the leader during migrations and other moves, and check that the"
                 + " cluster recovers. Kills both the node process alone and the node with its workers.")
 final class KillsCommand implements Callable<Integer> {
     private static final int NODES = 3;
@@ -40,8 +49,18 @@ final class KillsCommand implements Callable<Integer> {
             names = "--times",
             paramLabel = "N",
             defaultValue = "10",
-            description = "Repeat each kind of kill N times (default: 10).")
+            description =
+                    "Run N rounds (default: 10). A round has each kind of kill during a live migration, and one kill during each other kind of move.")
     private int times;
+
+    @Option(
+            names = "--moves",
+            paramLabel = "KIND",
+            split = ",",
+            converter = KindConverter.class,
+            description =
+                    "Interrupt only these kinds of move: live, stopped, restart, volume, readers, writer (default: all).")
+    private List<MoveKind> kinds = List.of(MoveKind.values());
 
     @Option(
             names = "--seed",
@@ -52,6 +71,20 @@ final class KillsCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
+    static final class KindConverter implements ITypeConverter<MoveKind> {
+        @Override
+        public MoveKind convert(String label) {
+            return Stream.of(MoveKind.values())
+                    .filter(kind -> kind.label().equals(label))
+                    .findFirst()
+                    .orElseThrow(
+                            () -> new TypeConversionException("'" + label + "' is not a kind of move: see --help"));
+        }
+    }
+
+    private final List<KillResult> migrations = new ArrayList<>();
+    private final Map<MoveKind, List<KillResult>> otherMoves = new EnumMap<>(MoveKind.class);
+
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (times < 1) {
@@ -59,43 +92,106 @@ final class KillsCommand implements Callable<Integer> {
         }
         long used = seed != null ? seed : System.nanoTime() & 0xffff_ffffL;
         String machine = MachineDescription.text();
-        List<KillResult> results = new ArrayList<>();
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-kills-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
             TestCluster cluster = teardown.add(TestCluster.start(folder, NODES, used));
             MigrationKill kills = new MigrationKill(cluster);
-            long copyMs = kills.baselineCopyMs("calm");
+            long copyMs = kinds.contains(MoveKind.LIVE) ? kills.baselineCopyMs("calm") : 0;
+            MoveKill moves = new MoveKill(cluster);
             Random random = new Random(used);
             for (int turn = 1; turn <= times; turn++) {
-                killEverybody(kills, copyMs, random, results);
+                for (MoveKind kind : kinds) {
+                    if (kind == MoveKind.LIVE) {
+                        killEverybody(kills, copyMs, random);
+                    } else {
+                        killOne(moves, kind, used + turn + kinds.indexOf(kind), random);
+                    }
+                }
                 // Write the report after each round, so that an interrupted run leaves one.
-                report(used, machine, copyMs, turn, results).write(Report.home());
+                report(used, machine, copyMs, turn).write(Report.home());
             }
         }
-        return results.stream().allMatch(r -> r.wrong().isEmpty()) ? 0 : ToolException.INTERNAL;
+        return results().allMatch(r -> r.wrong().isEmpty()) ? 0 : ToolException.INTERNAL;
     }
 
-    private static void killEverybody(MigrationKill kills, long copyMs, Random random, List<KillResult> results)
+    private Stream<KillResult> results() {
+        return Stream.concat(migrations.stream(), otherMoves.values().stream().flatMap(List::stream));
+    }
+
+    private void killEverybody(MigrationKill kills, long copyMs, Random random)
             throws IOException, InterruptedException {
         for (Victim victim : Victim.values()) {
             for (KillScope extent : KillScope.values()) {
-                KillPlan plan = KillPlan.random("k" + (results.size() + 1), victim, extent, copyMs, random);
-                KillResult result = kills.run(plan);
-                results.add(result);
-                System.out.println(plan + " -> " + result.outcome() + ", settled after " + result.settledMs() + " ms"
-                        + (result.wrong().isEmpty() ? "" : ", WRONG: " + result.wrong()));
+                KillPlan plan = KillPlan.random("k" + (migrations.size() + 1), victim, extent, copyMs, random);
+                migrations.add(printed(kills.run(plan)));
             }
         }
     }
 
-    private static Report report(long used, String machine, long copyMs, int turns, List<KillResult> results) {
+    /** Six consecutive numbers select each pair of victim and scope once. */
+    private void killOne(MoveKill moves, MoveKind kind, long number, Random random)
+            throws IOException, InterruptedException {
+        List<KillResult> results = otherMoves.computeIfAbsent(kind, first -> new ArrayList<>());
+        KillPlan plan = new KillPlan(
+                kind.label() + (results.size() + 1),
+                cycle(Victim.values(), number),
+                cycle(KillScope.values(), number),
+                KillPhase.COPYING,
+                (long) (random.nextDouble() * moves.baselineMs(kind)));
+        results.add(printed(moves.run(kind, plan)));
+    }
+
+    private static <T> T cycle(T[] all, long number) {
+        return all[Math.floorMod(number, all.length)];
+    }
+
+    private static KillResult printed(KillResult result) {
+        System.out.println(result.plan() + " -> " + result.outcome() + ", settled after " + result.settledMs() + " ms"
+                + (result.wrong().isEmpty() ? "" : ", WRONG: " + result.wrong()));
+        return result;
+    }
+
+    private Report report(long used, String machine, long copyMs, int turns) {
+        String moves = kinds.stream().map(MoveKind::label).collect(Collectors.joining(","));
         Report report = new Report(
                 "soak-kills",
-                "Kills during live migrations",
-                "./stardust soak kills --times " + turns + " --seed " + used,
+                "Kills during migrations and other moves",
+                "./stardust soak kills --times " + turns + " --moves " + moves + " --seed " + used,
                 System.out);
         report.add(machine);
+        if (!migrations.isEmpty()) {
+            addMigrations(report, copyMs, migrations);
+        }
+        if (!otherMoves.isEmpty()) {
+            addOtherMoves(report);
+        }
+        List<String> wrong = results()
+                .filter(r -> !r.wrong().isEmpty())
+                .map(r -> "- " + r.plan() + ": " + r.outcome() + ": " + String.join("; ", r.wrong()))
+                .toList();
+        report.add(wrong.isEmpty() ? "All checks passed." : "Wrong:\n\n" + String.join("\n", wrong));
+        return report;
+    }
+
+    private void addOtherMoves(Report report) {
+        report.add(
+                "A volume moves alone, with a stopped or restarted VM, or with the VMs that share it. At a random point,"
+                        + " the source, the target or the leader is killed and restarted. All nodes must then agree on the hosts,"
+                        + " and a VM may stop running only if its whole host was killed. A repeated request must complete the"
+                        + " move, all checksums must match, and the source must have deleted its copies.");
+        ReportTable table = new ReportTable("move", "times", "moved", "partly moved", "stayed", "wrong");
+        otherMoves.forEach((kind, of) -> table.row(
+                kind.label(),
+                Integer.toString(of.size()),
+                count(of, "moved"),
+                count(of, "partly moved"),
+                count(of, "stayed"),
+                Long.toString(of.stream().filter(r -> !r.wrong().isEmpty()).count())));
+        report.add(table);
+    }
+
+    private static void addMigrations(Report report, long copyMs, List<KillResult> results) {
         report.add("Three nodes run on this machine. A VM with 256 MiB fills 128 MiB, rewrites another 32 MiB"
                 + " at 60 MiB/s and writes to its disk while it migrates. Without a kill, copying takes " + copyMs
                 + " ms. At a random point, the source, the target or the leader is killed with SIGKILL and"
@@ -104,11 +200,6 @@ final class KillsCommand implements Callable<Integer> {
                 + " thread or file of the VM, and the VM must not be paused. No sample (one every 5 ms) may"
                 + " find two guests inside KVM_RUN. No heartbeat may be missing or repeated, and the guest"
                 + " must report no error. A VM may be lost only if no complete copy survived.");
-        addResults(report, results);
-        return report;
-    }
-
-    private static void addResults(Report report, List<KillResult> results) {
         ReportTable table = new ReportTable(
                 "killed",
                 "times",
@@ -137,11 +228,6 @@ final class KillsCommand implements Callable<Integer> {
             }
         }
         report.add(table);
-        List<String> wrong = results.stream()
-                .filter(r -> !r.wrong().isEmpty())
-                .map(r -> "- " + r.plan() + ": " + r.outcome() + ": " + String.join("; ", r.wrong()))
-                .toList();
-        report.add(wrong.isEmpty() ? "All checks passed." : "Wrong:\n\n" + String.join("\n", wrong));
     }
 
     private static String count(List<KillResult> results, String outcome) {
