@@ -102,12 +102,12 @@ public final class DeviceEdits {
         List<Nic> nics = new ArrayList<>(vm.networks());
         for (int i = 0; i < nics.size(); i++) {
             if (!vm.extras().shape().isAttached(Shape.network(i))) {
-                nics.set(i, Nic.of(network));
+                nics.set(i, SpecResolver.nic(network));
                 return attached(vm.withNetworks(nics), Shape.network(i), true);
             }
         }
         requireBelow(vm, nics.size(), VmLimits.MAX_NETWORKS, "network interfaces");
-        return vm.withNetworks(plus(nics, Nic.of(network)));
+        return vm.withNetworks(plus(nics, SpecResolver.nic(network)));
     }
 
     /**

@@ -296,17 +296,6 @@ public record ResolvedSpec(
             this(bridge, mac, mtu, limitMbits, ports, address, null);
         }
 
-        static Nic of(VmSpec.Network network) {
-            return new Nic(
-                    network.bridge(),
-                    network.mac(),
-                    network.mtu(),
-                    network.limitMbits(),
-                    network.ports(),
-                    null,
-                    network.cluster());
-        }
-
         /** Whether the guest shares its host's address. */
         public boolean usesNat() {
             return bridge == null && cluster == null;
@@ -424,17 +413,7 @@ public record ResolvedSpec(
      * saved.
      */
     public ResolvedSpec booting() {
-        return StartSource.of(this).isColdBoot() ? this : coldBooting(name, disks, networks);
-    }
-
-    ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
-        return toBuilder()
-                .withoutSavedState()
-                .name(newName)
-                .disks(newDisks)
-                .networks(newNetworks)
-                .extras(extras.withHardware(null))
-                .build();
+        return StartSource.of(this).isColdBoot() ? this : SpecRestore.coldBooting(this, name, disks, networks);
     }
 
     /** Returns a copy with other boot settings. */
@@ -593,6 +572,23 @@ public record ResolvedSpec(
 
     /** Returns a builder with the values of this record. */
     public ResolvedSpecBuilder toBuilder() {
-        return new ResolvedSpecBuilder(this);
+        return builder()
+                .name(name)
+                .memoryMib(memoryMib)
+                .cpus(cpus)
+                .boot(boot)
+                .disks(disks)
+                .networks(networks)
+                .extras(extras)
+                .base(base)
+                .memory(memory)
+                .state(state)
+                .strict(strict)
+                .spread(spread)
+                .hypervisor(hypervisor)
+                .linux(linux)
+                .workload(workload)
+                .itself(itself)
+                .id(id);
     }
 }

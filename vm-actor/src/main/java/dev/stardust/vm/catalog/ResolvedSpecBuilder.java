@@ -31,26 +31,6 @@ public final class ResolvedSpecBuilder {
 
     ResolvedSpecBuilder() {}
 
-    ResolvedSpecBuilder(ResolvedSpec spec) {
-        name = spec.name();
-        memoryMib = spec.memoryMib();
-        cpus = spec.cpus();
-        boot = spec.boot();
-        disks = spec.disks();
-        networks = spec.networks();
-        extras = spec.extras();
-        base = spec.base();
-        memory = spec.memory();
-        state = spec.state();
-        strict = spec.strict();
-        spread = spec.spread();
-        hypervisor = spec.hypervisor();
-        linux = spec.linux();
-        workload = spec.workload();
-        itself = spec.itself();
-        id = spec.id();
-    }
-
     /** Removes the references to saved memory and device state. */
     ResolvedSpecBuilder withoutSavedState() {
         return base(null).memory(null).state(null).itself(null);

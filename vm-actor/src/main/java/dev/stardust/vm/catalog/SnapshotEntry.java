@@ -289,7 +289,7 @@ public record SnapshotEntry(
         }
         List<ResolvedSpec.Nic> nics = new ArrayList<>();
         for (VmSpec.Network network : wanted.networks()) {
-            ResolvedSpec.Nic nic = ResolvedSpec.Nic.of(network);
+            ResolvedSpec.Nic nic = SpecResolver.nic(network);
             int index = nics.size();
             if (index >= spec.networks().size()
                     || !canReplace(nic, spec.networks().get(index))) {

@@ -60,7 +60,7 @@ final class SpecResolver {
                     .cpus(spec.cpus())
                     .boot(spec.boot())
                     .disks(disks)
-                    .networks(spec.networks().stream().map(Nic::of).toList())
+                    .networks(spec.networks().stream().map(SpecResolver::nic).toList())
                     .extras(extras(spec, images))
                     .strict(spec.strict() || spec.extras().vsock())
                     .spread(spec.spread())
@@ -232,5 +232,16 @@ final class SpecResolver {
                                             + EditDistance.hint(name, known.keySet())));
         }
         return found;
+    }
+
+    static Nic nic(VmSpec.Network network) {
+        return new Nic(
+                network.bridge(),
+                network.mac(),
+                network.mtu(),
+                network.limitMbits(),
+                network.ports(),
+                null,
+                network.cluster());
     }
 }

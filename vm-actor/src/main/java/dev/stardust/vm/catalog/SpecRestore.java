@@ -26,7 +26,7 @@ final class SpecRestore {
                         saved.named(name).withNetworks(networks),
                         disks,
                         new StartSource.Restore(state, origin, snapshot)))
-                .orElseGet(() -> saved.coldBooting(name, disks, networks));
+                .orElseGet(() -> coldBooting(saved, name, disks, networks));
         return self
                 ? next
                 : next.withVolumes(saved.extras().volumes().stream()
@@ -133,9 +133,21 @@ final class SpecRestore {
         List<ResolvedSpec.Disk> requested =
                 spec.disks().stream().map(ResolvedSpec.Disk::asWanted).toList();
         ResolvedSpec plain = spec.isBooted()
-                ? spec.coldBooting(spec.name(), requested, spec.networks())
+                ? coldBooting(spec, spec.name(), requested, spec.networks())
                 : spec.withSystem(requested, spec.linux(), spec.workload());
         return plain.withVolumes(
                 spec.extras().volumes().stream().map(VolumeMount::asWanted).toList());
+    }
+
+    /** Returns a copy that boots from these disks, on a new machine. */
+    static ResolvedSpec coldBooting(
+            ResolvedSpec vm, String name, List<ResolvedSpec.Disk> disks, List<ResolvedSpec.Nic> networks) {
+        return vm.toBuilder()
+                .withoutSavedState()
+                .name(name)
+                .disks(disks)
+                .networks(networks)
+                .extras(vm.extras().withHardware(null))
+                .build();
     }
 }
