@@ -14,6 +14,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -132,14 +133,18 @@ public final class Cli {
         return inThisJvm(input, TIMEOUT_S, args);
     }
 
-    private Answer inThisJvm(Path input, int timeoutS, String... args) throws IOException, InterruptedException {
+    /** Runs the command on this thread with these standard streams, and returns its exit code. */
+    public int stream(InputStream in, OutputStream out, OutputStream err, String... args) {
         Map<String, String> all = new HashMap<>(System.getenv());
         all.putAll(environment);
+        return Main.runTyped(new CliContext(Path.of(""), all, in, out, err), args);
+    }
+
+    private Answer inThisJvm(Path input, int timeoutS, String... args) throws IOException, InterruptedException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         try (InputStream in = new FileInputStream(input.toFile())) {
-            CliContext context = new CliContext(Path.of(""), all, in, out, err);
-            FutureTask<Integer> command = new FutureTask<>(() -> Main.runTyped(context, args));
+            FutureTask<Integer> command = new FutureTask<>(() -> stream(in, out, err, args));
             Thread thread = new Thread(command, "cli");
             thread.setDaemon(true);
             thread.start();

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Migrates a busy, self-checking Linux guest back and forth between two nodes. */
+/** Migrates a busy, self-checking Linux guest back and forth between two nodes, with open sessions. */
 @Tag("linux-portable")
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
@@ -116,6 +116,20 @@ class PortableMigrationTest {
                         CHAIN)
                 .ok();
         awaitPage(port);
+        try (OpenSessions sessions = new OpenSessions(pair, "mover")) {
+            int links = moveBackAndForth(moves, port);
+            sessions.finish();
+            String attached = sessions.killMainCommand();
+            Matcher first = LINE.matcher(attached);
+            assertTrue(first.find(), attached);
+            int last = check(attached.substring(first.end()), Integer.parseInt(first.group(1)), first.group(2));
+            assertTrue(last >= links, "the attached client missed the end of the chain: " + attached);
+        }
+        pair.remove("mover");
+    }
+
+    /** Returns the number of links that the guest has printed. */
+    private static int moveBackAndForth(int moves, int port) throws Exception {
         int seen = 0;
         for (int move = 1; move <= moves; move++) {
             LocalCluster.await(
@@ -137,9 +151,9 @@ class PortableMigrationTest {
         assertTrue(
                 Integer.parseInt(state[0]) >= seen,
                 "the disk has link " + state[0] + ", but the guest printed link " + seen);
-        System.out.println(
-                "PortableMigrationTest: " + check(pair.log("mover")) + " links of the chain over " + moves + " moves");
-        pair.remove("mover");
+        int links = check(pair.log("mover"));
+        System.out.println("PortableMigrationTest: " + links + " links of the chain over " + moves + " moves");
+        return links;
     }
 
     private static void awaitPage(int port) {
@@ -149,25 +163,29 @@ class PortableMigrationTest {
 
     /** Checks every link of the checksum chain, and returns the number of the last. */
     private static int check(String log) {
+        return check(log, 0, "begin");
+    }
+
+    /** Checks the links that follow the given one. */
+    private static int check(String log, int start, String startSum) {
         assertFalse(log.contains("BROKEN"), log);
-        int n = 0;
-        String sum = "begin";
+        int n = start;
+        String sum = startSum;
         List<String> lines = log.lines().toList();
         for (String line : lines) {
             Matcher matcher = LINE.matcher(line.strip());
             if (matcher.matches()) {
                 n++;
-                sum = md5(n + " " + sum + "\n");
+                sum = md5((n + " " + sum + "\n").getBytes(StandardCharsets.US_ASCII));
                 assertEquals("chain " + n + " " + sum, line.strip());
             }
         }
         return n;
     }
 
-    private static String md5(String text) {
+    static String md5(byte[] bytes) {
         try {
-            return HexFormat.of()
-                    .formatHex(MessageDigest.getInstance("MD5").digest(text.getBytes(StandardCharsets.US_ASCII)));
+            return HexFormat.of().formatHex(MessageDigest.getInstance("MD5").digest(bytes));
         } catch (java.security.NoSuchAlgorithmException e) {
             throw new IllegalStateException(e);
         }

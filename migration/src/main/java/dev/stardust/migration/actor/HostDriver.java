@@ -62,6 +62,12 @@ public final class HostDriver implements WorkerDriver {
         return this;
     }
 
+    /** Sets whether exec and attach sessions move with a VM, which all nodes must support. Call before use. */
+    public HostDriver keepingSessions(BooleanSupplier allowed) {
+        copies.keepsSessions = allowed;
+        return this;
+    }
+
     /** Sets whether paused and sleeping VMs migrate in that state, which all nodes must support. Call before use. */
     public HostDriver keepingSuspended(BooleanSupplier allowed) {
         copies.keepsSuspended = allowed;

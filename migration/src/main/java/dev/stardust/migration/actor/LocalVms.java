@@ -13,6 +13,7 @@ import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationTag;
 import dev.stardust.vm.actor.MovingVolumes;
+import dev.stardust.vm.actor.ParkSessions;
 import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmEvent;
@@ -61,6 +62,7 @@ final class LocalVms {
     BooleanSupplier takesOver = () -> false;
     BooleanSupplier keepsSuspended = () -> false;
     Function<String, CompletionStage<Boolean>> wasWoken = vm -> CompletableFuture.completedStage(false);
+    BooleanSupplier keepsSessions = () -> false;
     Runnable beforeStream = () -> {};
     Optional<MovingVolumes> volumes = Optional.empty();
     Optional<PageOffers> offers = Optional.empty();
@@ -160,6 +162,10 @@ final class LocalVms {
 
     CompletionStage<Boolean> adopt(VmRecord record, RemoteMachine machine) {
         return ask(done -> new HostActor.TakeIn(record, machine, () -> done.complete(true)));
+    }
+
+    CompletionStage<?> parkSessions(String vm) {
+        return this.<Boolean>ask(done -> new ParkSessions(vm, keepsSessions.getAsBoolean(), () -> done.complete(true)));
     }
 
     CompletionStage<?> wake(String vm) {

@@ -237,6 +237,10 @@ final class SourceDriver {
     }
 
     CompletionStage<WorkerResult> sendFinal(Attempt attempt) {
+        return copies.parkSessions(attempt.vm()).thenCompose(parked -> pauseAndSend(attempt));
+    }
+
+    private CompletionStage<WorkerResult> pauseAndSend(Attempt attempt) {
         RemoteMachine machine = copies.machine(attempt);
         return copies.withVolumes(moving -> moving.handsOver(attempt.vm(), attempt.target()))
                 .thenCompose(routed -> machine.request(MigrationOps.SEND_FINAL, Map.of(), LocalVms.LONG))

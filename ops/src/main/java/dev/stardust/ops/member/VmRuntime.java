@@ -250,6 +250,7 @@ final class VmRuntime {
                 .sealing(member.tlsStage().dialsTls())
                 .takingOver(() -> member.catalog().now().hosts().values().stream()
                         .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
+                .keepingSessions(() -> member.catalog().now().allHaveLevel(HostEntry.LIVE_MOVE_LEVEL))
                 .keepingSuspended(() -> member.catalog().now().allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
                 .keepingAwake(vm -> member.catalog().shown().thenApply(now -> ArrivalEntry.wasWoken(now, vm)))
                 .announcing(storage.aeron()::expectStream)
