@@ -19,6 +19,8 @@ final class AgentHook implements VmHook {
         if (suspension.sleeps() && runs && vm.spec().linux() != null) {
             // A guest that is saved before its main command has started could not serve the connection that wakes it.
             suspension.attempt(agent(agents, vm, false).thenCompose(ready -> agent(agents, vm, true)));
+            // The clients of a VM that has just migrated count only once their sessions have resumed.
+            suspension.attempt(suspension.guests().migrations().resumed(vm.name()));
         }
         try {
             agents.suspend(vm.name()).toCompletableFuture().join();

@@ -7,6 +7,7 @@ import dev.stardust.vm.agent.GuestAgent;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -195,6 +196,11 @@ public final class SessionMigrations {
     public boolean defersNew(String vm) {
         Phase phase = phaseOf(vm);
         return phase != null && phase != Phase.RESUMING;
+    }
+
+    /** Completes when the sessions that are parked in a running VM, if any, have been recreated. */
+    public CompletionStage<Void> resumed(String vm) {
+        return Objects.requireNonNullElse(pending(vm), DONE);
     }
 
     /** Returns a stage that completes with the VM's current phase, or null if no session can still appear here. */
