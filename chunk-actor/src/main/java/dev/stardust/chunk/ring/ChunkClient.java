@@ -35,6 +35,7 @@ final class ChunkClient {
     private final ChunkPeers peers;
     private final ChunkInbox inbox;
     private final ChunkOutbox outbox;
+    private final PeerBudgets budgets;
     private final long timeoutMs;
     private final AsyncPermits gets = new AsyncPermits(CONCURRENT_GETS);
     private final Map<Long, PendingRequest> asked = new ConcurrentHashMap<>();
@@ -50,10 +51,17 @@ final class ChunkClient {
     record Got(List<StoredChunk> chunks, List<ChunkId> missing) {}
 
     /** Creates the client and its outbox, which uses the client to open streams. */
-    ChunkClient(String self, ChunkPeers peers, ChunkInbox inbox, OutboxMaker outboxMaker, long timeoutMs) {
+    ChunkClient(
+            String self,
+            ChunkPeers peers,
+            ChunkInbox inbox,
+            PeerBudgets budgets,
+            OutboxMaker outboxMaker,
+            long timeoutMs) {
         this.self = self;
         this.peers = peers;
         this.inbox = inbox;
+        this.budgets = budgets;
         this.timeoutMs = timeoutMs;
         this.outbox = outboxMaker.make(this::open);
     }
@@ -129,21 +137,29 @@ final class ChunkClient {
             boolean anywhere,
             Function<Set<ChunkId>, CompletableFuture<List<StoredChunk>>> read) {
         long id = nextRequest.getAndIncrement();
-        byte[] ids = ChunkMessages.pack(offered);
-        PendingRequest talk = send(host, epoch, new PutChunks(self, id, epoch, ids, anywhere));
+        PutChunks request = new PutChunks(self, id, epoch, ChunkMessages.pack(offered), anywhere);
+        return budgets.inTurn(host, () -> sendWanted(host, request, read))
+                .thenCompose(talk -> talk.last(ChunksStored.class))
+                .<Void>thenApply(stored -> null)
+                .whenComplete((done, failure) -> asked.remove(id));
+    }
+
+    /** Completes once the chunks that the host lacks are queued for sending. */
+    private CompletableFuture<PendingRequest> sendWanted(
+            String host, PutChunks request, Function<Set<ChunkId>, CompletableFuture<List<StoredChunk>>> read) {
+        PendingRequest talk = send(host, request.epoch(), request);
         return talk.first(ChunksWanted.class)
                 .thenCompose(wanted -> read.apply(new HashSet<>(ChunkMessages.unpack(wanted.ids()))))
-                .thenCompose(toSend -> {
+                .thenApply(toSend -> {
                     if (!toSend.isEmpty()) {
-                        outbox.send(host, id, toSend).exceptionally(failure -> {
+                        budgets.charge(host, toSend);
+                        outbox.send(host, request.requestId(), toSend).exceptionally(failure -> {
                             talk.fail(Causes.of(failure));
                             return null;
                         });
                     }
-                    return talk.last(ChunksStored.class);
-                })
-                .<Void>thenApply(stored -> null)
-                .whenComplete((done, failure) -> asked.remove(id));
+                    return talk;
+                });
     }
 
     private PendingRequest send(String host, long epoch, ChunkMessages.Request request) {

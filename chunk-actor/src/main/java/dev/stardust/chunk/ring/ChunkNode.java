@@ -64,6 +64,7 @@ public final class ChunkNode implements AutoCloseable {
     private final Lane blocking = Background.shared().lane("chunk-io", BLOCKING_THREADS);
     private final ChunkInbox inbox;
     private final ChunkClient client;
+    private final PeerBudgets budgets;
     private final Set<Supply> supplies = ConcurrentHashMap.newKeySet();
     private final Map<String, Long> suspectSinceNs = new ConcurrentHashMap<>();
     private volatile Supplier<Set<String>> full = Set::of;
@@ -89,10 +90,12 @@ public final class ChunkNode implements AutoCloseable {
         this.timeoutMs = timeoutMs;
 
         this.inbox = new ChunkInbox(transport);
+        this.budgets = new PeerBudgets(transport.budget());
         this.client = new ChunkClient(
                 host,
                 peers,
                 inbox,
+                budgets,
                 handshake -> new ChunkOutbox(transport, handshake, timeoutMs, IDLE_STREAM_MS),
                 timeoutMs);
     }
@@ -257,6 +260,10 @@ public final class ChunkNode implements AutoCloseable {
 
     ChunkInbox inbox() {
         return inbox;
+    }
+
+    PeerBudgets budgets() {
+        return budgets;
     }
 
     ChunkClient client() {

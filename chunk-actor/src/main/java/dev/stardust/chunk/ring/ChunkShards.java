@@ -47,10 +47,16 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     /** Name of the actor, right below the guardian: other hosts find it as {@code /user/chunks}. */
     public static final String NAME = "chunks";
 
+    /** A get of at most this many chunks is outside the bandwidth budget, because a guest is probably waiting for it. */
+    private static final int DEMAND_CHUNKS = 8;
+
     /** The actor's messages: {@link ChunkMessages} from other hosts, and internal ones. */
-    public sealed interface Command permits ChunkMessages, RingChanged, ShardAnswered, Arrived, Supplied {}
+    public sealed interface Command permits ChunkMessages, RingChanged, ShardAnswered, Arrived, Supplied, Afforded {}
 
     private record Supplied(GetChunks request) implements Command {}
+
+    /** @param paid false if the wait for the bandwidth budget took too long */
+    private record Afforded(GetChunks request, boolean paid) implements Command {}
 
     private record RingChanged(HashRing ring) implements Command {}
 
@@ -86,7 +92,8 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                 .onMessage(Reply.class, this::onReply)
                 .onMessage(OpenStream.class, this::onOpenStream)
                 .onMessage(GetChunks.class, this::onGetChunks)
-                .onMessage(Supplied.class, m -> read(m.request()))
+                .onMessage(Supplied.class, m -> readWithinBudget(m.request()))
+                .onMessage(Afforded.class, this::onAfforded)
                 .onMessage(PutChunks.class, this::onPutChunks)
                 .onMessage(Arrived.class, this::onArrived)
                 .onMessage(ShardAnswered.class, this::onShardAnswered)
@@ -130,7 +137,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onGetChunks(GetChunks request) {
         if (!node.isSupplied()) {
-            return read(request);
+            return readWithinBudget(request);
         }
         getContext()
                 .pipeToSelf(
@@ -138,6 +145,32 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                                 .thenApply(ChunkMessages::unpack)
                                 .thenCompose(node::supplied),
                         (done, malformed) -> new Supplied(request));
+        return this;
+    }
+
+    private static boolean isBulk(GetChunks request) {
+        return request.ids().length > DEMAND_CHUNKS * ChunkId.BYTES;
+    }
+
+    private Behavior<Command> readWithinBudget(GetChunks request) {
+        CompletableFuture<Void> paid = node.budgets().paid(request.from());
+        if (!isBulk(request) || paid.isDone()) {
+            return read(request);
+        }
+        // The requester retries after "busy", but gives up on a host that does not respond in time.
+        getContext()
+                .pipeToSelf(
+                        paid.orTimeout(node.timeoutMs() / 2, TimeUnit.MILLISECONDS),
+                        (done, late) -> new Afforded(request, late == null));
+        return this;
+    }
+
+    private Behavior<Command> onAfforded(Afforded message) {
+        GetChunks request = message.request();
+        if (message.paid()) {
+            return read(request);
+        }
+        reply(request, new RequestFailed(request.requestId(), "its bandwidth budget is used up", true));
         return this;
     }
 
@@ -159,6 +192,9 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     }
 
     private void send(GetChunks request, List<StoredChunk> chunks, List<ChunkId> missing) {
+        if (isBulk(request)) {
+            node.budgets().charge(request.from(), chunks);
+        }
         CompletableFuture<Void> sending = chunks.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : node.client().outbox().send(request.from(), request.requestId(), chunks);

@@ -1,6 +1,7 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.cluster.stream.BandwidthBudget;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -30,8 +31,15 @@ public interface Bucket {
 
     /** Opens a bucket whose server is already chosen. */
     static Bucket open(BucketUrl parsed, Map<String, String> environment, Path data) {
+        return open(parsed, environment, data, BandwidthBudget.unlimited());
+    }
+
+    /** Opens a bucket whose uploads stay within a budget. */
+    static Bucket open(BucketUrl parsed, Map<String, String> environment, Path data, BandwidthBudget budget) {
         return new SdkBucket(
-                parsed, new S3Credentials(parsed.bucket(), environment, data), new HttpAccess(environment, data));
+                parsed,
+                new S3Credentials(parsed.bucket(), environment, data),
+                new SdkTransport(new HttpAccess(environment, data), budget));
     }
 
     /** Returns the location, which contains no credentials. */

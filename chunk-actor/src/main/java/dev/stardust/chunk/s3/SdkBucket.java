@@ -56,10 +56,6 @@ final class SdkBucket implements Bucket {
     private S3Client client;
     private volatile boolean keepsVersions;
 
-    SdkBucket(BucketUrl url, S3Credentials credentials, HttpAccess access) {
-        this(url, credentials, new SdkTransport(access));
-    }
-
     SdkBucket(BucketUrl url, S3Credentials credentials, SdkHttpClient transport) {
         this.url = url;
         this.root = url.prefix().isEmpty() ? "" : url.prefix() + "/";

@@ -2,6 +2,7 @@ package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.file.BulkInputStream;
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.cluster.stream.BandwidthBudget;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -37,7 +38,10 @@ final class SdkTransport implements SdkHttpClient {
 
     private final HttpAccess access;
 
-    SdkTransport(HttpAccess access) {
+    private final BandwidthBudget budget;
+
+    SdkTransport(HttpAccess access, BandwidthBudget budget) {
+        this.budget = budget;
         this.access = access;
     }
 
@@ -136,6 +140,7 @@ final class SdkTransport implements SdkHttpClient {
             try (body;
                     OutputStream out = connection.getOutputStream()) {
                 for (int count = body.read(buffer); count >= 0; count = body.read(buffer)) {
+                    budget.await(count);
                     // Sockets have no write timeout.
                     CompletableFuture<Void> written = new CompletableFuture<>();
                     CompletableFuture<Void> unused = written.orTimeout(STEP_TIMEOUT_MS, TimeUnit.MILLISECONDS)

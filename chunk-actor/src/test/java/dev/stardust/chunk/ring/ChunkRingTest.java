@@ -138,6 +138,13 @@ class ChunkRingTest {
         assertTrue(report.fetchedBytes() < 20 << 20, "compressed chunks grew on the way");
         assertHolds(c.store, image);
         assertEquals(0, fetch(c, image.keySet()).fetched());
+
+        // An import and a fetch of several batches also complete within a bandwidth budget.
+        hosts.forEach(host -> host.budget().limitTo(20 << 20));
+        Map<ChunkId, byte[]> second = TestChunks.cut(TestChunks.image(8 << 20, 2));
+        importInto(a, second);
+        fetch(c, second.keySet());
+        assertHolds(c.store, second);
     }
 
     @Test

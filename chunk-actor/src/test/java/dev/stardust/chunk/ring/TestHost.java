@@ -8,6 +8,7 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.AeronDriver;
+import dev.stardust.cluster.stream.BandwidthBudget;
 import dev.stardust.cluster.stream.StreamTransport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -75,6 +76,10 @@ final class TestHost implements AutoCloseable {
                                         "pekko.actor.provider = remote\npekko.remote.artery.advanced.outbound-message-queue-size = 3072")
                                 .withFallback(PekkoConfig.of(self, List.of()))),
                         ChunkMessages.register(new WireTypes())));
+    }
+
+    BandwidthBudget budget() {
+        return driver.budget();
     }
 
     /** Stops the network and the actors. The store stays open for assertions. */

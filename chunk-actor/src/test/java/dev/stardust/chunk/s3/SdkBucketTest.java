@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.stream.BandwidthBudget;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -12,6 +13,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -59,6 +61,24 @@ class SdkBucketTest {
                     .getMessage();
             assertTrue(message.contains("access was denied (403"), message);
         }
+    }
+
+    @Test
+    void anUploadIsChargedToTheBandwidthBudget() throws InterruptedException {
+        BandwidthBudget budget = BandwidthBudget.unlimited();
+        budget.limitTo(1_000);
+        Bucket limited =
+                Bucket.open(bucket.url(), Map.of(S3Credentials.ID, "id", S3Credentials.SECRET, "secret"), null, budget);
+        response = "200 OK";
+        FutureTask<Void> upload = new FutureTask<>(() -> {
+            limited.put("key", new byte[25_000]);
+            return null;
+        });
+        new Thread(upload).start();
+        while (budget.reserve(0) == 0 && !upload.isDone()) {
+            Thread.sleep(5);
+        }
+        assertTrue(upload.cancel(true), "the upload did not wait");
     }
 
     @Test

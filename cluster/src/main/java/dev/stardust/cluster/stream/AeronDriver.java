@@ -158,6 +158,11 @@ public final class AeronDriver implements AutoCloseable {
         idle.expectWork();
     }
 
+    /** Returns the host's bandwidth budget, which has no limit at first. */
+    public BandwidthBudget budget() {
+        return limits.budget();
+    }
+
     /** Returns the directory that clients connect to. */
     public Path folder() {
         return folder;

@@ -12,12 +12,13 @@ import org.agrona.concurrent.UnsafeBuffer;
 
 /**
  * The limits for all streams of a host, in a file of the driver's directory that the node and its workers map. All
- * zeros, as for a driver that is too old to create the file, mean small buffers. Thread-safe.
+ * zeros, as for a driver that is too old to create the file, mean small buffers and no bandwidth limit. Thread-safe.
  */
 final class SharedLimits {
     private static final String FILE = "limits.dat";
     private static final int BYTES = 4096;
     private static final int LARGE_BUFFERS_OFFSET = 0;
+    private static final int BUDGET_OFFSET = 8;
 
     /** A table with the hashes of nearby endpoints. A collision only costs a stream its preferred buffer size. */
     private static final int NEARBY_OFFSET = 64;
@@ -43,6 +44,10 @@ final class SharedLimits {
         } catch (NoSuchFileException e) {
             return new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES)));
         }
+    }
+
+    BandwidthBudget budget() {
+        return new BandwidthBudget(new UnsafeBuffer(memory, BUDGET_OFFSET, BandwidthBudget.BYTES), System::nanoTime);
     }
 
     /** Whether the disk has enough free space for large term buffers. Workers may not query that themselves. */

@@ -30,6 +30,7 @@ public final class StreamSender implements AutoCloseable {
     private final StreamSession session;
     private final CountersReader counters;
     private final int consumedCounter;
+    private final BandwidthBudget budget;
     private final ExclusivePublication publication;
     private final FrameFlyweight frame = new FrameFlyweight();
     private final BufferClaim claim = new BufferClaim();
@@ -44,7 +45,9 @@ public final class StreamSender implements AutoCloseable {
     private boolean connectedOnce;
     private boolean finished;
 
-    StreamSender(StreamSession session, ExclusivePublication publication, CountersReader counters) {
+    StreamSender(
+            StreamSession session, ExclusivePublication publication, CountersReader counters, BandwidthBudget budget) {
+        this.budget = budget;
         this.counters = counters;
         consumedCounter =
                 counters.findByTypeIdAndRegistrationId(OutgoingFlow.CONSUMED_COUNTER, publication.registrationId());
@@ -56,6 +59,11 @@ public final class StreamSender implements AutoCloseable {
 
     public StreamSession session() {
         return session;
+    }
+
+    /** Returns the host's bandwidth budget. The caller applies it, because only the caller knows what may wait. */
+    public BandwidthBudget budget() {
+        return budget;
     }
 
     /** Largest payload of one frame. */

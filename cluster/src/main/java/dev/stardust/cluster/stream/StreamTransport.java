@@ -157,6 +157,11 @@ public final class StreamTransport implements AutoCloseable {
         return this;
     }
 
+    /** Returns the bandwidth budget of the driver that is connected now. */
+    public synchronized BandwidthBudget budget() {
+        return limits.budget();
+    }
+
     /** Opens the receiving end of a new stream, with the default MTU. */
     public StreamReceiver openReceiver() {
         return openReceiver(DEFAULT_MTU_BYTES);
@@ -197,7 +202,8 @@ public final class StreamTransport implements AutoCloseable {
             return withDriver(driver -> new StreamSender(
                     session,
                     driver.addExclusivePublication(senderChannel(session), session.streamId()),
-                    driver.countersReader()));
+                    driver.countersReader(),
+                    limits.budget()));
         } catch (AeronException | IllegalStateException e) {
             throw new StreamException(Reason.DRIVER, "cannot send on " + session, e);
         }

@@ -35,6 +35,7 @@ public final class StreamWriter {
 
     private long bytesPerSecond;
     private long nextNs;
+    private boolean urgent;
 
     public StreamWriter(StreamSender sender) {
         this.sender = sender;
@@ -44,16 +45,40 @@ public final class StreamWriter {
         cancelled = true;
     }
 
-    /** Sets the bandwidth limit; 0 for none. */
+    /** Sets this stream's bandwidth limit; 0 for none. The host's budget applies too. */
     public void pace(int mibPerSecond) {
         bytesPerSecond = (long) mibPerSecond << 20;
         nextNs = System.nanoTime();
     }
 
+    /**
+     * Lifts the migration's limit and the host's budget for all further frames, because the guest is paused.
+     *
+     * @param replicates whether the guest also waits for the replication of a volume
+     */
+    public void hurry(boolean replicates) {
+        urgent = true;
+        if (replicates) {
+            sender.budget().exemptReplication();
+        }
+    }
+
     private void awaitTurn(int bytes) {
-        nextNs = Math.max(nextNs, System.nanoTime() - BURST_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
-        for (long leftNs = nextNs - System.nanoTime(); leftNs > 0 && !cancelled; leftNs = nextNs - System.nanoTime()) {
-            LockSupport.parkNanos(leftNs);
+        if (urgent) {
+            sender.budget().overdraw(bytes);
+            return;
+        }
+        if (bytesPerSecond > 0) {
+            nextNs = Math.max(nextNs, System.nanoTime() - BURST_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+            sleepUntil(nextNs);
+        }
+        long waitNs = sender.budget().reserve(bytes);
+        sleepUntil(System.nanoTime() + waitNs);
+    }
+
+    private void sleepUntil(long dueNs) {
+        for (long leftNs = dueNs - System.nanoTime(); leftNs > 0 && !cancelled; leftNs = dueNs - System.nanoTime()) {
+            LockSupport.parkNanos(Math.min(leftNs, TimeUnit.MILLISECONDS.toNanos(CANCEL_MS)));
         }
     }
 
@@ -105,9 +130,7 @@ public final class StreamWriter {
 
     /** Sends one frame, and blocks while the link is busy. */
     public void send(int bytes, PayloadWriter payload) {
-        if (bytesPerSecond > 0) {
-            awaitTurn(bytes);
-        }
+        awaitTurn(bytes);
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
         idle.reset();
         checkCancelled();

@@ -319,7 +319,7 @@ final class SendSession {
     private RoundStats sendFinalRound(int number, Runnable paused) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = link.bytes();
-        link.pace(0);
+        link.hurry(!replicated.isEmpty());
         // Save the state first: that completes pending device and vCPU operations, which may write to memory and the
         // log.
         byte[] state = machine.pauseAndSave(paused, this::sendWrittenPages).bytes();

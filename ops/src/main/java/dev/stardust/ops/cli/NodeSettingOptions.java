@@ -63,6 +63,13 @@ final class NodeSettingOptions {
     private Integer copyMibs;
 
     @Option(
+            names = "--bandwidth-mibs",
+            paramLabel = "N|off",
+            description = "Limit the migrations, replicas and backups that this host sends to N MiB per second in"
+                    + " total (default: off).")
+    private String bandwidthMibs;
+
+    @Option(
             names = "--trusted-only",
             paramLabel = "on|off",
             description = "Accept only bundles and published images that are signed by a key in the trusted-signers"
@@ -246,6 +253,7 @@ final class NodeSettingOptions {
         put(options, "fast-boot", fastBoot);
         put(options, "lazy-from-mib", lazyFromMib);
         put(options, "copy-mibs", copyMibs);
+        put(options, "bandwidth-mibs", bandwidthMibs);
         put(options, "trusted-only", trustedOnly);
         put(options, "insecure", insecure ? "true" : null);
         return options;

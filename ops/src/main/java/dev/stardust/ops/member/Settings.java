@@ -48,6 +48,7 @@ import java.util.stream.Stream;
  * @param copyMibs the bandwidth limit for re-replicating chunks, in MiB/s; 0 disables re-replication
  * @param insecure whether other hosts may connect without TLS
  * @param storage the storage options that are set, by flag; internal
+ * @param bandwidthMibs the limit for sending migrations, replicas and backups together, in MiB/s; 0 for none
  */
 public record Settings(
         Path data,
@@ -70,7 +71,8 @@ public record Settings(
         long lazyFromBytes,
         int copyMibs,
         boolean insecure,
-        Map<String, String> storage) {
+        Map<String, String> storage,
+        int bandwidthMibs) {
     private static final Set<String> STORAGE_FLAGS = Set.of(
             "--l4-url",
             "--master-key-file",
@@ -106,6 +108,7 @@ public record Settings(
             "--fast-boot",
             "--lazy-from-mib",
             "--copy-mibs",
+            "--bandwidth-mibs",
             "--trusted-only");
     static final int DEFAULT_PORT_BASE = 7700;
     private static final int MAX_PORT_BASE = 65_535 - 3;
@@ -134,7 +137,7 @@ public record Settings(
         }
     }
 
-    /** Creates settings without storage options. */
+    /** Creates settings without storage options and without a bandwidth budget. */
     public Settings(
             Path data,
             String name,
@@ -177,7 +180,8 @@ public record Settings(
                 lazyFromBytes,
                 copyMibs,
                 insecure,
-                Map.of());
+                Map.of(),
+                0);
     }
 
     /** Reads the settings. Throws a {@link ClusterException} for an invalid value. */
@@ -250,7 +254,8 @@ public record Settings(
                 lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")),
                 number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")),
                 insecure,
-                Map.copyOf(storage));
+                Map.copyOf(storage),
+                bandwidth(value(flags, environment, file, "--bandwidth-mibs", "off")));
     }
 
     /** Returns the fields that {@code node.yaml} may set: every flag except {@code --data}. */
@@ -289,6 +294,16 @@ public record Settings(
         return text.equals("off") || text.equals("false")
                 ? Long.MAX_VALUE
                 : (long) number("--lazy-from-mib, if not off,", text) << 20;
+    }
+
+    private static int bandwidth(String text) {
+        if (text.equals("off") || text.equals("false")) {
+            return 0;
+        }
+        if (!text.matches("[1-9][0-9]{0,8}")) {
+            throw usage("--bandwidth-mibs must be off or a number of at least 1, not '" + text + "'");
+        }
+        return Integer.parseInt(text);
     }
 
     private static int level(String text) {

@@ -59,6 +59,7 @@ final class StorageRuntime {
         Path data = settings.data();
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
         aeron = components.add(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
+        aeron.budget().limitTo((long) settings.bandwidthMibs() << 20);
         StreamTransport transport = components
                 .add(StreamTransport.connect(aeron.folder(), member.streamEndpoint()))
                 .reserving()
@@ -78,7 +79,7 @@ final class StorageRuntime {
                 member.identity().cluster(),
                 Optional.ofNullable(settings.storage().get("--l4-url")).map(url -> BucketUrl.parse(url, Map.of())),
                 // These URLs already name their server.
-                url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data),
+                url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data, aeron.budget()),
                 () -> member.catalog().now().allHaveLevel(HostEntry.STORAGE_LEVEL)));
         buckets.warmUp(data);
         chunks.setRemote(buckets);

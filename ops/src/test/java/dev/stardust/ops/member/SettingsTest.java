@@ -67,6 +67,15 @@ final class SettingsTest {
     }
 
     @Test
+    void theBandwidthBudgetIsOffByDefault() throws IOException {
+        assertEquals(0, parse(Map.of()).bandwidthMibs());
+        assertEquals(80, parse(Map.of(), "--bandwidth-mibs", "80").bandwidthMibs());
+        assertTrue(refused("--bandwidth-mibs", "0").getMessage().contains("must be off or a number of at least 1"));
+        Files.writeString(data.resolve("node.yaml"), "bandwidth-mibs: off\n");
+        assertEquals(0, parse(Map.of()).bandwidthMibs());
+    }
+
+    @Test
     void wrongValuesAreNamed() {
         assertTrue(refused("--port-base", "x").getMessage().contains("--port-base must be a number"));
         assertTrue(refused("--port-base", "70000").getMessage().contains("--port-base"));
