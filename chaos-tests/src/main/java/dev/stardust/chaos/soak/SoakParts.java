@@ -72,6 +72,7 @@ final class SoakParts {
                 SoakPart.of("store", "soak store --kills 50 --cuts 10 --flips 300"),
                 SoakPart.of("kills", "soak kills --times 2"),
                 SoakPart.of("leases", "soak leases --minutes 10"),
+                SoakPart.of("link", "soak link"),
                 SoakPart.of("chaos", "chaos")));
         parts.addAll(testParts(home));
         parts.addAll(kvmParts());

@@ -17,6 +17,7 @@ public final class Soaks {
         all.put("kills", new KillsCommand());
         all.put("kvm", new KvmCommand());
         all.put("leases", new LeasesCommand());
+        all.put("link", new LinkCommand());
         all.put("packages", new PackagesCommand());
         all.put("store", new StoreSoak());
         all.put("upgrade", new UpgradeCommand());
