@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 public final class MoveKill {
     private static final int TIMEOUT_MS = 120_000;
 
-    /** Slow enough to interrupt each step. */
+    /** Slow enough to interrupt an offline move during its transfer. */
     private static final int MIB_PER_SECOND = 8;
 
     private final TestCluster cluster;
@@ -36,36 +36,41 @@ public final class MoveKill {
     /** The duration of each kind of move without a kill, from the first data on the target, in milliseconds. */
     private final Map<MoveKind, Long> baselineMs = new EnumMap<>(MoveKind.class);
 
-    /** @param cluster a healthy three-node cluster */
+    /** Builds the guests' image in a healthy three-node cluster. */
     public MoveKill(TestCluster cluster) {
         this.cluster = cluster;
+        cli("image", "build", MovingSet.IMAGE);
     }
 
-    /** Returns how long a move takes without a kill. The first call for each kind runs and checks such a move. */
-    public long baselineMs(MoveKind kind) {
-        if (baselineMs.isEmpty()) {
-            new InProcessCli(cluster.nodes(), cluster.members().get(0)).run("image", "build", MovingSet.IMAGE);
+    /** Moves a set without a kill, notes how long that takes, and returns its new host. */
+    private Member measure(MovingSet set, Member from, List<Member> others) {
+        ApiClient api = cluster.api();
+        JsonNode job = set.migratesLive()
+                ? api.post("/nodes/" + from.name() + "/drain", Map.of())
+                : requestMove(api, set, set.vms(), others.get(0));
+        awaitData(set, others);
+        long begin = System.nanoTime();
+        if (set.migratesLive()) {
+            cli("drain", from.name(), "--watch");
+        } else {
+            Jobs.await(api, job, set.volume, state -> {});
         }
-        if (!baselineMs.containsKey(kind)) {
-            Member source = cluster.members().get(0);
-            Member target = cluster.members().get(1);
-            MovingSet set = new MovingSet(cluster, kind, "calm-" + kind.label(), source);
-            JsonNode job = requestMove(cluster.api(), set, set.vms(), target);
-            awaitData(set, target);
-            long begin = System.nanoTime();
-            Jobs.await(cluster.api(), job, set.volume, state -> {});
-            baselineMs.put(kind, (System.nanoTime() - begin) / 1_000_000);
-            requireStates(set, null);
-            List<String> wrong = verify(set, source);
-            if (!wrong.isEmpty()) {
-                throw new IllegalStateException("a move without faults failed its checks: " + wrong);
-            }
-        }
-        return baselineMs.get(kind);
+        baselineMs.put(set.kind, (System.nanoTime() - begin) / 1_000_000);
+        cli("node", "ready", from.name());
+        requireStates(set, null);
+        awaitDeleted(set, from);
+        return cluster.nodes().member(hostOf(api, "/volumes/" + set.volume));
+    }
+
+    private void cli(String... arguments) {
+        new InProcessCli(cluster.nodes(), cluster.members().get(0)).run(arguments);
     }
 
     private static JsonNode requestMove(ApiClient api, MovingSet set, List<String> vms, Member target) {
-        Map<String, Object> request = new HashMap<>(Map.of("to", target.name(), "mibPerSecond", MIB_PER_SECOND));
+        Map<String, Object> request = new HashMap<>(Map.of("to", target.name()));
+        if (!set.migratesLive()) {
+            request.put("mibPerSecond", MIB_PER_SECOND);
+        }
         if (set.kind == MoveKind.RESTART) {
             request.put("restart", true);
         }
@@ -77,29 +82,47 @@ public final class MoveKill {
         return host.data().resolve("volumes").resolve(set.volume);
     }
 
-    private static void awaitData(MovingSet set, Member target) {
-        LocalCluster.await(
-                "the target receives the data",
-                TIMEOUT_MS,
-                () -> Files.exists(directory(set, target))
-                        || set.vms().stream().map(target::vmFolder).anyMatch(Files::exists));
+    private static boolean hasData(MovingSet set, Member host) {
+        return Files.exists(directory(set, host))
+                || set.vms().stream().map(host::vmFolder).anyMatch(Files::exists);
     }
 
-    /** Runs one trial. The plan's delay counts from the first data on the target. */
-    public KillResult run(MoveKind kind, KillPlan plan) throws IOException, InterruptedException {
+    private static void awaitData(MovingSet set, List<Member> targets) {
+        LocalCluster.await("the target receives the data", TIMEOUT_MS, () -> targets.stream()
+                .anyMatch(host -> hasData(set, host)));
+    }
+
+    private static void awaitDeleted(MovingSet set, Member source) {
+        LocalCluster.await("the source has deleted its copies", TIMEOUT_MS, () -> !hasData(set, source));
+    }
+
+    /**
+     * Runs one trial. The first one of each kind begins with a move without a kill, by a drain if its VMs migrate live.
+     *
+     * @param fraction the time of the kill, from 0 for the first data on the target to 1 for the end of that move
+     */
+    public KillResult run(MoveKind kind, String name, Victim victim, KillScope extent, double fraction)
+            throws IOException, InterruptedException {
         Member leader = cluster.leader();
         List<Member> others = new ArrayList<>(cluster.members());
         others.remove(leader);
-        Member source = others.get(0);
-        Member target = others.get(1);
+        boolean measured = baselineMs.containsKey(kind);
+        MovingSet set = new MovingSet(cluster, kind, name, measured ? others.get(0) : leader);
+        Member source = measured ? others.get(0) : measure(set, leader, others);
+        others.remove(source);
+        KillPlan plan = new KillPlan(name, victim, extent, KillPhase.COPYING, (long) (fraction * baselineMs.get(kind)));
+        return interrupt(set, plan, source, others.get(0), leader);
+    }
+
+    private KillResult interrupt(MovingSet set, KillPlan plan, Member source, Member target, Member leader)
+            throws IOException, InterruptedException {
         Member victim =
                 switch (plan.victim()) {
                     case SOURCE -> source;
                     case TARGET -> target;
                     case LEADER -> leader;
                 };
-        MovingSet set = new MovingSet(cluster, kind, plan.vm(), source);
-        List<GuestWatch> watches = kind == MoveKind.RESTART
+        List<GuestWatch> watches = !set.migratesLive()
                 ? List.of()
                 : set.running.stream()
                         .map(vm -> new GuestWatch(cluster.nodes(), vm))
@@ -107,7 +130,7 @@ public final class MoveKill {
         try {
             ApiClient api = cluster.nodes().client(plan.victim() == Victim.LEADER ? source : leader);
             JsonNode job = requestMove(api, set, set.vms(), target);
-            awaitData(set, target);
+            awaitData(set, List.of(target));
             Thread.sleep(plan.delayMs());
             if (plan.extent() == KillScope.HOST) {
                 LocalCluster.killHost(victim);
@@ -128,7 +151,8 @@ public final class MoveKill {
 
             complete(set, target);
             watches.forEach(GuestWatch::finish);
-            List<String> wrong = verify(set, source);
+            awaitDeleted(set, source);
+            List<String> wrong = set.verifyAndRemove();
             watches.forEach(watch -> wrong.addAll(watch.wrong()));
             return new KillResult(plan, outcome, settledMs, wrong);
         } catch (RuntimeException e) {
@@ -185,14 +209,5 @@ public final class MoveKill {
             }
             return hosts(api, set).equals(Set.of(target.name()));
         });
-    }
-
-    private static List<String> verify(MovingSet set, Member source) {
-        LocalCluster.await(
-                "the source has deleted its copies",
-                TIMEOUT_MS,
-                () -> Files.notExists(directory(set, source))
-                        && set.vms().stream().map(source::vmFolder).allMatch(Files::notExists));
-        return set.verifyAndRemove();
     }
 }

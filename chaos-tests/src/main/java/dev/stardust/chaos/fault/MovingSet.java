@@ -67,6 +67,10 @@ final class MovingSet {
         }
     }
 
+    boolean migratesLive() {
+        return !liveSums.isEmpty();
+    }
+
     List<String> vms() {
         return Stream.concat(running.stream(), stopped.stream()).toList();
     }

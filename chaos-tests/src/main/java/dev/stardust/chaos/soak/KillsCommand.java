@@ -2,7 +2,6 @@ package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.fault.KillPhase;
 import dev.stardust.chaos.fault.KillPlan;
 import dev.stardust.chaos.fault.KillResult;
 import dev.stardust.chaos.fault.KillScope;
@@ -98,7 +97,7 @@ final class KillsCommand implements Callable<Integer> {
             TestCluster cluster = teardown.add(TestCluster.start(folder, NODES, used));
             MigrationKill kills = new MigrationKill(cluster);
             long copyMs = kinds.contains(MoveKind.LIVE) ? kills.baselineCopyMs("calm") : 0;
-            MoveKill moves = new MoveKill(cluster);
+            MoveKill moves = kinds.equals(List.of(MoveKind.LIVE)) ? null : new MoveKill(cluster);
             Random random = new Random(used);
             for (int turn = 1; turn <= times; turn++) {
                 for (MoveKind kind : kinds) {
@@ -133,13 +132,12 @@ final class KillsCommand implements Callable<Integer> {
     private void killOne(MoveKill moves, MoveKind kind, long number, Random random)
             throws IOException, InterruptedException {
         List<KillResult> results = otherMoves.computeIfAbsent(kind, first -> new ArrayList<>());
-        KillPlan plan = new KillPlan(
+        results.add(printed(moves.run(
+                kind,
                 kind.label() + (results.size() + 1),
                 cycle(Victim.values(), number),
                 cycle(KillScope.values(), number),
-                KillPhase.COPYING,
-                (long) (random.nextDouble() * moves.baselineMs(kind)));
-        results.add(printed(moves.run(kind, plan)));
+                random.nextDouble())));
     }
 
     private static <T> T cycle(T[] all, long number) {
