@@ -207,7 +207,9 @@ public final class SessionMigrations {
     CompletionStage<Void> pending(String vm) {
         synchronized (sessions) {
             Transit transit = transits.get(vm);
-            return transit == null || transit.phase() == Phase.LEFT ? null : transit.over();
+            return transit == null || transit.phase() == Phase.LEFT
+                    ? null
+                    : transit.over().minimalCompletionStage();
         }
     }
 

@@ -1,11 +1,19 @@
 package dev.stardust.vm.agent;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -13,6 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Saved guests keep the agent that they booted with, so the bytes of a call must not change. */
 @Timeout(120)
 final class AgentCallFormatTest {
+    private static final HexFormat HEX = HexFormat.of();
+
     @Test
     void callsHaveTheirGoldenBytes(@TempDir Path folder) throws Exception {
         Path socket = folder.resolve("agent.sock");
@@ -27,5 +37,57 @@ final class AgentCallFormatTest {
             agent.mountPersistentMemory().toCompletableFuture().get();
             assertEquals("1300" + "08000000" + "1000000000000000", fake.lastCall());
         }
+    }
+
+    @Test
+    void parkingHasItsGoldenBytes(@TempDir Path folder) throws Exception {
+        UnixDomainSocketAddress address = UnixDomainSocketAddress.of(folder.resolve("agent.sock"));
+        try (ServerSocketChannel server =
+                        ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(address);
+                SocketChannel host = SocketChannel.open(address);
+                SocketChannel guest = server.accept()) {
+            AgentFrame.Reader sent = new AgentFrame.Reader(guest);
+            CompletionStage<GuestAgent> connecting = GuestAgent.connect(host, "web", 60_000);
+            reply(guest, 65, 0, HEX.formatHex(sent.read().payload()) + "4500" + "01000000" + "01");
+            GuestAgent agent = await(connecting);
+            assertTrue(CommandParking.isSupported(agent));
+            String key = "1600" + "02000000" + "6531";
+
+            CompletionStage<List<byte[]>> keys = CommandParking.list(agent);
+            expect(sent, 5, 1, "1300" + "08000000" + "1100000000000000");
+            reply(guest, 70, 1, key);
+            byte[] listed = await(keys).get(0);
+
+            CompletionStage<Execution> resuming = CommandParking.resume(agent, listed, new Collected(false));
+            expect(sent, 16, 2, key);
+            reply(guest, 66, 2, "4000" + "03000000" + "000010" + "0d00" + "01000000" + "05");
+            Execution command = await(resuming);
+            assertTrue(command.canWrite(5));
+            assertFalse(command.canWrite(6));
+
+            CompletionStage<Execution> suspending = CommandParking.suspend(command, listed);
+            expect(sent, 14, 2, key);
+            reply(guest, 72, 2, "");
+            CompletionStage<Void> parking =
+                    CommandParking.park(await(suspending), List.of(new CommandParking.Unread(new byte[] {7}, true)));
+            expect(sent, 68, 2, "07");
+            expect(sent, 15, 2, "");
+            reply(guest, 70, 2, "");
+            await(parking);
+        }
+    }
+
+    private static <T> T await(CompletionStage<T> stage) throws Exception {
+        return stage.toCompletableFuture().get();
+    }
+
+    private static void expect(AgentFrame.Reader sent, int type, int stream, String payload) throws IOException {
+        AgentFrame frame = sent.read();
+        assertEquals(
+                List.of(type, stream, payload), List.of(frame.type(), frame.stream(), HEX.formatHex(frame.payload())));
+    }
+
+    private static void reply(SocketChannel guest, int type, int stream, String payload) throws IOException {
+        guest.write(ByteBuffer.wrap(new AgentFrame(type, stream, HEX.parseHex(payload)).encode()));
     }
 }
