@@ -39,7 +39,10 @@ final class LinkCommand implements Callable<Integer> {
     private static final List<String> VMS = List.of("vm-1", "vm-2", "vm-3", "vm-4");
     private static final int TIMEOUT_MS = 300_000;
     private static final int PORT_BASE = 7700;
-    private static final int BUDGET_MIBS = 20;
+    private static final int BUDGET_MIBS = 8;
+
+    /** With the budget, less data is enough. */
+    private static final int BUDGET_FILL_MIB = 64;
 
     /** The budget counts neither packet headers nor the last rounds. */
     private static final double BUDGET_TOLERANCE = 1.15;
@@ -48,7 +51,7 @@ final class LinkCommand implements Callable<Integer> {
             names = "--fill-mib",
             paramLabel = "N",
             defaultValue = "512",
-            description = "Fill each VM with N MiB of random data (default: 512).")
+            description = "Fill each VM of the first direction with N MiB of random data (default: 512).")
     private int fillMib;
 
     @Spec
@@ -88,13 +91,13 @@ final class LinkCommand implements Callable<Integer> {
             return link.second().wrap(withBudget);
         });
         cluster.form(TIMEOUT_MS);
-        startVms(free);
+        startVms(free, fillMib);
 
-        moveAll(link.first(), limited, "none");
+        moveAll(link.first(), limited, fillMib, "none");
         // Otherwise the first host would reuse the memory that the VMs have left there.
         VMS.forEach(vm -> cluster.client(limited).delete("/vms/" + vm + "?force=true"));
-        startVms(limited);
-        double mibs = moveAll(link.second(), free, BUDGET_MIBS + " MiB/s");
+        startVms(limited, BUDGET_FILL_MIB);
+        double mibs = moveAll(link.second(), free, BUDGET_FILL_MIB, BUDGET_MIBS + " MiB/s");
         if (mibs > BUDGET_MIBS * BUDGET_TOLERANCE) {
             wrong.add(
                     String.format(Locale.ROOT, "a host with a budget of %d MiB/s sent %.1f MiB/s", BUDGET_MIBS, mibs));
@@ -107,7 +110,7 @@ final class LinkCommand implements Callable<Integer> {
             late += LeaseWatch.late(log);
         }
         wrong.addAll(watch.seen());
-        report.add("Four VMs with " + fillMib + " MiB of random data each migrate at once over a link of 1 Gbit/s.");
+        report.add("Four VMs with random data migrate at once over a link of 1 Gbit/s, which carries 119 MiB/s.");
         report.add(table);
         report.add(
                 wrong.isEmpty()
@@ -116,20 +119,20 @@ final class LinkCommand implements Callable<Integer> {
         report.add(late + " lease renewals were not confirmed on the first attempt.");
     }
 
-    private void startVms(Member host) {
+    private void startVms(Member host, int dataMib) {
         for (String vm : VMS) {
             // Different seeds, so that no host can reuse pages.
-            String args = "rate_mibs=0 random_pct=100 check_s=60 fill_mib=" + fillMib + " seed="
+            String args = "rate_mibs=0 random_pct=100 check_s=60 fill_mib=" + dataMib + " seed="
                     + ((host.name() + vm).hashCode() & 0xffff);
             Map<String, String> request =
-                    Map.of("name", vm, "memory", (fillMib + 32) + "MiB", "args", args, "host", host.name());
+                    Map.of("name", vm, "memory", (dataMib + 32) + "MiB", "args", args, "host", host.name());
             await(host, cluster.client(host).post("/vms", request), vm);
         }
         VMS.forEach(vm -> awaitHeartbeat(host, vm));
     }
 
     /** Returns the rate at which the source sent, in MiB/s. */
-    private double moveAll(Network.Namespace source, Member target, String budget) {
+    private double moveAll(Network.Namespace source, Member target, int dataMib, String budget) {
         long bytesBefore = link.sentBytes(source);
         long startNs = System.nanoTime();
         List<JsonNode> jobs = VMS.stream()
@@ -145,7 +148,7 @@ final class LinkCommand implements Callable<Integer> {
                 String.format(Locale.ROOT, "%.0f", mib),
                 String.format(Locale.ROOT, "%.1f", seconds),
                 String.format(Locale.ROOT, "%.1f", mib / seconds));
-        if (mib < VMS.size() * fillMib) {
+        if (mib < VMS.size() * dataMib) {
             wrong.add("only " + (long) mib + " MiB crossed the link, which is less than the guests' data");
         }
         for (String vm : VMS) {
