@@ -46,7 +46,7 @@ public final class AeronDriver implements AutoCloseable {
     /** How often the gaps of a stream are checked for due NAKs. Aeron's default of 0.1 ms keeps the driver spinning. */
     private static final long NAK_CHECK_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    private static final int WANTED_SOCKET_BYTES = 2 << 20;
+    static final int WANTED_SOCKET_BYTES = 2 << 20;
 
     private final MediaDriver driver;
     private final Path folder;

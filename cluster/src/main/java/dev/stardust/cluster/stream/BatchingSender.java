@@ -11,6 +11,7 @@ import java.lang.reflect.Field;
 import java.net.PortUnreachableException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
+import java.util.IdentityHashMap;
 import org.agrona.concurrent.status.AtomicCounter;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,8 +34,14 @@ final class BatchingSender extends SendChannelEndpoint {
     private final int datagramBytes;
     private final int batchBytes;
     private final SetupFlyweight setup = new SetupFlyweight();
+
+    /** The latest partial send from each term buffer. */
+    private final IdentityHashMap<ByteBuffer, Partial> partials = new IdentityHashMap<>();
+
     private UdpOffload offload;
     private boolean cuts;
+
+    private record Partial(int from, int sentTo) {}
 
     BatchingSender(UdpChannel channel, AtomicCounter status, MediaDriver.Context context, SocketOptions options) {
         super(channel, status, context);
@@ -47,6 +54,7 @@ final class BatchingSender extends SendChannelEndpoint {
     public void openDatagramChannel(AtomicCounter status) {
         super.openDatagramChannel(status);
         offload = new UdpOffload(options, sendDatagramChannel);
+        offload.forceSendBuffer(AeronDriver.WANTED_SOCKET_BYTES);
         cuts = offload.segmentAt(datagramBytes);
         try {
             sendDatagramChannel.setOption(StandardSocketOptions.IP_TOS, BULK_TRAFFIC_CLASS);
@@ -73,7 +81,16 @@ final class BatchingSender extends SendChannelEndpoint {
         }
     }
 
-    /** After a partial send, Aeron sends everything again, which is harmless. */
+    @Override
+    public void unregisterForSend(NetworkPublication publication) {
+        super.unregisterForSend(publication);
+        partials.clear();
+    }
+
+    /**
+     * After a partial send, Aeron offers everything again. The part that was sent is then skipped, because it could
+     * otherwise take all the space that a full socket buffer frees, again and again.
+     */
     @Override
     public int send(ByteBuffer frames) {
         int from = frames.position();
@@ -82,10 +99,12 @@ final class BatchingSender extends SendChannelEndpoint {
             fixSetupMtu(frames);
             return sendOne(frames);
         }
-        int at = from;
+        Partial before = partials.remove(frames);
+        int at = before != null && before.from() == from ? Math.min(to, before.sentTo()) : from;
         while (at < to) {
             int sent = sendSome(frames.limit(to), at, to);
             if (sent == 0) {
+                partials.put(frames, new Partial(from, at));
                 break;
             }
             at += sent;

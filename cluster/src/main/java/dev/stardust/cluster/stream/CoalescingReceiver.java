@@ -49,7 +49,9 @@ final class CoalescingReceiver extends ReceiveChannelEndpoint {
     @Override
     public void openDatagramChannel(AtomicCounter status) {
         super.openDatagramChannel(status);
-        joins = new UdpOffload(options, receiveDatagramChannel).enableCoalescing();
+        UdpOffload offload = new UdpOffload(options, receiveDatagramChannel);
+        offload.forceReceiveBuffer(AeronDriver.WANTED_SOCKET_BYTES);
+        joins = offload.enableCoalescing();
     }
 
     @Override

@@ -7,7 +7,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Enables Linux UDP segmentation and receive offload on one socket, so that dozens of datagrams need only one system
- * call and one pass through the network stack. See udp(7).
+ * call and one pass through the network stack. See udp(7). Also enlarges its buffers.
  */
 final class UdpOffload {
 
@@ -15,6 +15,9 @@ final class UdpOffload {
     static final int MAX_SEGMENTS = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(UdpOffload.class);
+    private static final int SOL_SOCKET = 1;
+    private static final int SO_SNDBUFFORCE = 32;
+    private static final int SO_RCVBUFFORCE = 33;
     private static final int SOL_UDP = 17;
     private static final int UDP_SEGMENT = 103;
     private static final int UDP_GRO = 104;
@@ -44,6 +47,20 @@ final class UdpOffload {
             cutAt = bytes;
         }
         return bytes == cutAt;
+    }
+
+    /** Exceeds net.core.wmem_max, which is often only 208 KiB. Has no effect without CAP_NET_ADMIN. */
+    void forceSendBuffer(int bytes) {
+        if (fd >= 0) {
+            options.set(fd, SOL_SOCKET, SO_SNDBUFFORCE, bytes);
+        }
+    }
+
+    /** The same for net.core.rmem_max. */
+    void forceReceiveBuffer(int bytes) {
+        if (fd >= 0) {
+            options.set(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes);
+        }
     }
 
     /** Lets one read return several datagrams from one sender, and returns whether that is in effect. */

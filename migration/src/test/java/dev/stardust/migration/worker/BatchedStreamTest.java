@@ -132,7 +132,7 @@ class BatchedStreamTest {
             if (refused) {
                 assertTrue(Sockets.setOption(fd, SOL_SOCKET, SO_NO_CHECK, 1));
             }
-            if (set) {
+            if (set && level != SOL_SOCKET) {
                 taken.add(name);
             }
             return set;
