@@ -10,8 +10,11 @@
 int gc_command(const char *verb, const char *timeout_ms) {
     bool collect = strcmp(verb, "collect") == 0;
     int64_t timeout = atoi(timeout_ms);
+    if (timeout > 0 && strcmp(verb, "free") == 0) {
+        return free_pages_list(now_ms() + timeout) ? 0 : 1;
+    }
     if (timeout <= 0 || (!collect && strcmp(verb, "init") != 0)) {
-        fprintf(stderr, "usage: stardust-agent --gc init|collect TIMEOUT_MS\n");
+        fprintf(stderr, "usage: stardust-agent --gc init|collect|free TIMEOUT_MS\n");
         return 2;
     }
     /* The host keeps the lines that it has received when its own timeout expires. */

@@ -26,4 +26,9 @@ void runtimes_run(bool collect, int64_t deadline);
 /* Drops clean caches, and waits until the kernel has reported its free pages to the host. Returns false at the deadline. */
 bool pages_return(int64_t deadline);
 
+/* --- free.c --- */
+
+/* Writes the runs of free pages to stdout, each as its first page and its length (u32). Returns false if it cannot. */
+bool free_pages_list(int64_t deadline);
+
 #endif

@@ -2,10 +2,13 @@ package dev.stardust.chaos.fault;
 
 import java.util.Locale;
 
-/** The kinds of move that {@code soak kills} interrupts. {@link MoveKill} runs all but {@link #LIVE}. */
+/** The kinds of move that {@code soak kills} interrupts. {@link MoveKill} runs all but the first two. */
 public enum MoveKind {
     /** A busy VM migrates live. */
     LIVE,
+
+    /** A busy VM migrates by post-copy. */
+    POSTCOPY,
     /** A stopped VM moves with its disk and a volume. */
     STOPPED,
     /** A running VM moves with its disk and a volume, by a restart. */

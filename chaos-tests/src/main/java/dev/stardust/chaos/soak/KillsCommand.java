@@ -2,12 +2,14 @@ package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.fault.KillPhase;
 import dev.stardust.chaos.fault.KillPlan;
 import dev.stardust.chaos.fault.KillResult;
 import dev.stardust.chaos.fault.KillScope;
 import dev.stardust.chaos.fault.MigrationKill;
 import dev.stardust.chaos.fault.MoveKill;
 import dev.stardust.chaos.fault.MoveKind;
+import dev.stardust.chaos.fault.PostCopyKill;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.fault.Victim;
 import dev.stardust.chaos.report.MachineDescription;
@@ -19,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -49,7 +52,7 @@ final class KillsCommand implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "10",
             description =
-                    "Run N rounds (default: 10). A round has each kind of kill during a live migration, and one kill during each other kind of move.")
+                    "Run N rounds (default: 10). A round has each kind of kill during a live and a post-copy migration, and one kill during each other kind of move.")
     private int times;
 
     @Option(
@@ -58,7 +61,7 @@ final class KillsCommand implements Callable<Integer> {
             split = ",",
             converter = KindConverter.class,
             description =
-                    "Interrupt only these kinds of move: live, stopped, restart, volume, readers, writer (default: all).")
+                    "Interrupt only these kinds of move: live, postcopy, stopped, restart, volume, readers, writer (default: all).")
     private List<MoveKind> kinds = List.of(MoveKind.values());
 
     @Option(
@@ -82,6 +85,7 @@ final class KillsCommand implements Callable<Integer> {
     }
 
     private final List<KillResult> migrations = new ArrayList<>();
+    private final List<KillResult> postCopies = new ArrayList<>();
     private final Map<MoveKind, List<KillResult>> otherMoves = new EnumMap<>(MoveKind.class);
 
     @Override
@@ -97,12 +101,15 @@ final class KillsCommand implements Callable<Integer> {
             TestCluster cluster = teardown.add(TestCluster.start(folder, NODES, used));
             MigrationKill kills = new MigrationKill(cluster);
             long copyMs = kinds.contains(MoveKind.LIVE) ? kills.baselineCopyMs("calm") : 0;
-            MoveKill moves = kinds.equals(List.of(MoveKind.LIVE)) ? null : new MoveKill(cluster);
+            MoveKill moves =
+                    EnumSet.of(MoveKind.LIVE, MoveKind.POSTCOPY).containsAll(kinds) ? null : new MoveKill(cluster);
             Random random = new Random(used);
             for (int turn = 1; turn <= times; turn++) {
                 for (MoveKind kind : kinds) {
                     if (kind == MoveKind.LIVE) {
                         killEverybody(kills, copyMs, random);
+                    } else if (kind == MoveKind.POSTCOPY) {
+                        killEverybody(new PostCopyKill(cluster), random);
                     } else {
                         killOne(moves, kind, used + turn + kinds.indexOf(kind), random);
                     }
@@ -115,7 +122,8 @@ final class KillsCommand implements Callable<Integer> {
     }
 
     private Stream<KillResult> results() {
-        return Stream.concat(migrations.stream(), otherMoves.values().stream().flatMap(List::stream));
+        return Stream.concat(Stream.of(migrations, postCopies), otherMoves.values().stream())
+                .flatMap(List::stream);
     }
 
     private void killEverybody(MigrationKill kills, long copyMs, Random random)
@@ -124,6 +132,16 @@ final class KillsCommand implements Callable<Integer> {
             for (KillScope extent : KillScope.values()) {
                 KillPlan plan = KillPlan.random("k" + (migrations.size() + 1), victim, extent, copyMs, random);
                 migrations.add(printed(kills.run(plan)));
+            }
+        }
+    }
+
+    private void killEverybody(PostCopyKill kills, Random random) throws IOException, InterruptedException {
+        for (Victim victim : Victim.values()) {
+            for (KillScope extent : KillScope.values()) {
+                long delayMs = random.nextInt(PostCopyKill.MAX_DELAY_MS);
+                postCopies.add(printed(kills.run(
+                        new KillPlan("p" + (postCopies.size() + 1), victim, extent, KillPhase.PAUSE, delayMs))));
             }
         }
     }
@@ -160,6 +178,11 @@ final class KillsCommand implements Callable<Integer> {
         report.add(machine);
         if (!migrations.isEmpty()) {
             addMigrations(report, copyMs, migrations);
+        }
+        if (!postCopies.isEmpty()) {
+            report.add("While a guest that has moved by post-copy fetched its memory, a node or a host was killed "
+                    + postCopies.size() + " times. The VM continued " + count(postCopies, "running.*")
+                    + " times. It must fail if, and only if, the workers of the source or the target were killed.");
         }
         if (!otherMoves.isEmpty()) {
             addOtherMoves(report);

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
@@ -193,6 +194,40 @@ class MoveAnythingTest {
             assertAt("paused", "node-3", "running");
             user.out("migrate paused --to node-2");
             assertTrue(user.out("migrate paused --restart").matches("(?s).*paused runs on node-[13]: .*, restarted\n"));
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void aBrokenLinkOnlyBlocksAPostCopyMigration() throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts(NUMBER)) {
+            user = hosts.add().add().start();
+            String args = "fill_mib=4 ws_mib=24 rate_mibs=60 random_pct=100 disk_read=0 hb_ms=200";
+            cli().run("run", "--name", "busy", "--memory", "64MiB", "--host", "node-2", "--args", args)
+                    .ok();
+            LocalCluster.await("the guest has written its memory", Operator.LIMIT_MS, () -> beats("busy") > 10);
+            String job = "/jobs/"
+                    + user.nodes()
+                            .client(user.at())
+                            .post("/vms/busy/migrate", Map.of("postCopy", true, "mibPerSecond", 2))
+                            .path("job")
+                            .asText();
+            user.await("/vms/busy", "operation", "loading its memory from node-2");
+            user.type("migrate busy --to node-2").refused(4, "loading its memory");
+
+            // The leases and the nodes' messages use TCP. Aeron gives a silent stream up after 10 s.
+            String drop = "add table ip cut; add chain ip cut in { type filter hook input priority 0; };"
+                    + " add rule ip cut in meta l4proto udp drop";
+            External.run(10, user.at().wrap().apply(List.of("nft", drop)));
+            user.await("/vms/busy", "reason", "waiting for memory pages from node-2");
+            Thread.sleep(20_000);
+            long beats = beats("busy");
+            assertAt("busy", "node-1", "running");
+            External.run(10, user.at().wrap().apply(List.of("nft", "delete table ip cut")));
+
+            user.await(job, "state", "done");
+            assertContinues("busy", beats);
+            user.out("snapshot create busy");
         }
     }
 

@@ -8,12 +8,9 @@ import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 import java.lang.ref.Reference;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -30,21 +27,11 @@ public final class ArrivingFile implements AutoCloseable {
     /** The file name suffix. */
     public static final String END = ".arriving";
 
-    /** Readers map each piece separately, and Linux limits a process to 65,530 mappings. */
-    static final int MAX_PIECES = 16_384;
-
-    private static final byte[] MAGIC = "SDARRIVE\1\0\0\0".getBytes(StandardCharsets.US_ASCII);
-    private static final int WHOLE_AT = 13;
-    private static final int PIECES_AT = 16;
-    private static final int MIN_SHIFT = 16;
-
     private final Manifest manifest;
     private final int shift;
-    private final BitSet lacking = new BitSet();
-    private final NativeBuffer presentFlag = new NativeBuffer(1);
     private final NavigableMap<Long, NativeFile> data = new TreeMap<>();
 
-    private final NativeFile here;
+    private final PieceMarks here;
 
     /**
      * One of several files that hold the content together. No extent crosses its bounds. Internal: not part of the
@@ -62,27 +49,15 @@ public final class ArrivingFile implements AutoCloseable {
     /** Opens content that is stored in parts. {@code file} only names the marker file. */
     ArrivingFile(Path file, List<Part> parts, Manifest manifest) throws IOException {
         this.manifest = manifest;
-        byte[] marks = Files.readAllBytes(here(file));
-        if (marks.length != PIECES_AT + MAX_PIECES
-                || !Arrays.equals(marks, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
-                || marks[MAGIC.length] < shift(manifest)
-                // Older versions derive the piece size from the size of the whole memory.
-                || marks[MAGIC.length] > shift(manifest.sizeBytes())) {
-            throw new IOException(
-                    here(file) + " is damaged or was written by another version: stop the VMs that use it");
-        }
-        shift = marks[MAGIC.length];
-        for (int piece = 0; piece < MAX_PIECES; piece++) {
-            lacking.set(piece, marks[PIECES_AT + piece] == 0);
-        }
-        presentFlag.buffer().put(0, (byte) 1);
+        // Older versions derive the piece size from the size of the whole memory.
+        here = new PieceMarks(here(file), shift(manifest), PieceMarks.shiftFor(manifest.sizeBytes()));
+        shift = here.shift();
         try {
             for (Part part : parts) {
                 data.put(part.offset(), NativeFile.openWrite(part.file()));
             }
-            here = NativeFile.openWrite(here(file));
         } catch (IOException e) {
-            closeParts();
+            close();
             throw e;
         }
     }
@@ -98,15 +73,10 @@ public final class ArrivingFile implements AutoCloseable {
 
     /** Creates or replaces the marker file for parts that exist. Internal: not part of the supported API. */
     public static void create(Path file, List<Part> parts, Manifest manifest, ChunkReader chunks) throws IOException {
-        Files.deleteIfExists(here(file));
         int shift = shift(manifest);
-        ByteBuffer marks =
-                ByteBuffer.allocate(PIECES_AT + MAX_PIECES).put(MAGIC).put((byte) shift);
-        for (int piece = 0; piece < MAX_PIECES; piece++) {
-            marks.put(PIECES_AT + piece, (byte)
-                    (extents(manifest, shift, piece).findAny().isEmpty() ? 1 : 0));
-        }
-        Files.write(here(file), marks.array());
+        PieceMarks.create(here(file), shift, piece -> extents(manifest, shift, piece)
+                .findAny()
+                .isEmpty());
         try (ArrivingFile made = new ArrivingFile(file, parts, manifest)) {
             made.fill(0, chunks, new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
         }
@@ -130,8 +100,7 @@ public final class ArrivingFile implements AutoCloseable {
 
     /** Returns whether a marker file shows that loading has finished. Internal: not part of the supported API. */
     public static boolean isComplete(Path here) throws IOException {
-        byte[] marks = Files.readAllBytes(here);
-        return marks.length > WHOLE_AT && marks[WHOLE_AT] != 0;
+        return PieceMarks.isComplete(here);
     }
 
     /** Returns the path of the marker file. */
@@ -146,11 +115,7 @@ public final class ArrivingFile implements AutoCloseable {
 
     /** The last piece also covers the zeros after the last extent, so that unused headroom does not enlarge pieces. */
     private static int shift(Manifest manifest) {
-        return shift(manifest.count() == 0 ? 1 : manifest.end(manifest.count() - 1));
-    }
-
-    private static int shift(long dataEnd) {
-        return Math.max(MIN_SHIFT, Long.SIZE - Long.numberOfLeadingZeros((dataEnd - 1) / MAX_PIECES));
+        return PieceMarks.shiftFor(manifest.count() == 0 ? 1 : manifest.end(manifest.count() - 1));
     }
 
     private static IntStream extents(Manifest manifest, int shift, long piece) {
@@ -160,7 +125,7 @@ public final class ArrivingFile implements AutoCloseable {
 
     /** Returns the pieces that were missing when the file was opened. */
     BitSet lacking() {
-        return (BitSet) lacking.clone();
+        return here.lacking();
     }
 
     long pieceBytes() {
@@ -185,12 +150,12 @@ public final class ArrivingFile implements AutoCloseable {
         } finally {
             Reference.reachabilityFence(scratch);
         }
-        here.write(PIECES_AT + (long) piece, presentFlag.address(), 1);
+        here.markPresent(piece, piece + 1);
     }
 
     /** Marks the file as complete and syncs it. */
     void finish() throws IOException {
-        here.write(WHOLE_AT, presentFlag.address(), 1);
+        here.markComplete();
         for (NativeFile part : data.values()) {
             part.sync();
         }
@@ -208,13 +173,9 @@ public final class ArrivingFile implements AutoCloseable {
     @Override
     public void close() throws IOException {
         try (here) {
-            closeParts();
-        }
-    }
-
-    private void closeParts() throws IOException {
-        for (NativeFile part : data.values()) {
-            part.close();
+            for (NativeFile part : data.values()) {
+                part.close();
+            }
         }
     }
 }

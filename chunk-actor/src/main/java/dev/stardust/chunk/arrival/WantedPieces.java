@@ -12,20 +12,22 @@ import java.util.stream.IntStream;
 /**
  * Reads the list of memory pieces that one reader of a lazily loaded memory file ({@link ArrivingFile}) has accessed.
  * The VM's worker writes the list, so its content is untrusted. Not thread safe.
+ *
+ * <p>Internal: not part of the supported API.
  */
-final class WantedPieces {
+public final class WantedPieces {
     private final Path list;
     private final BitSet all = new BitSet();
     private long readBytes;
     private boolean late;
 
-    WantedPieces(Path reader) {
+    public WantedPieces(Path reader) {
         list = ArrivingFile.wanted(reader);
     }
 
     /** Returns the pieces that were added since the last call, in order. */
-    int[] readNew() {
-        long end = Math.min(list.toFile().length(), (long) ArrivingFile.MAX_PIECES * Integer.BYTES);
+    public int[] readNew() {
+        long end = Math.min(list.toFile().length(), (long) PieceMarks.MAX_PIECES * Integer.BYTES);
         if (end - readBytes < Integer.BYTES) {
             return new int[0];
         }
@@ -34,7 +36,7 @@ final class WantedPieces {
             in.read(numbers, readBytes);
             int[] pieces = IntStream.generate(numbers.flip()::getInt)
                     .limit(numbers.limit() / Integer.BYTES)
-                    .filter(piece -> piece >= 0 && piece < ArrivingFile.MAX_PIECES)
+                    .filter(piece -> piece >= 0 && piece < PieceMarks.MAX_PIECES)
                     .toArray();
             readBytes += numbers.position();
             IntStream.of(pieces).forEach(all::set);

@@ -58,7 +58,7 @@ final class DiskMirror {
     long copyPending() throws IOException {
         DirtyBlocks blocks = drain();
         for (long number = blocks.next(0); number < blocks.size(); number = blocks.next(number + 1)) {
-            disk.awaitBlock(number, block.address());
+            disk.transfer().read(number, 1, block.address());
             copy.writeBlock(number, block.address());
         }
         copy.flush();

@@ -6,7 +6,6 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
-import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,7 +68,6 @@ public final class MachineDisk implements Volume {
 
     private static final int THAWED_BLOCKS = 4096;
     private static final long THAW_REST_NS = 1_000_000;
-    private static final RetryPolicy FETCH_WAIT = RetryPolicy.FAST.withinSeconds(60);
 
     private final DiskLayers files;
     private final Ground grounds;
@@ -407,6 +405,11 @@ public final class MachineDisk implements Volume {
         return deduplication;
     }
 
+    /** Returns the operations that copy this disk to another host. */
+    public DiskTransfer transfer() {
+        return new DiskTransfer(this, maintenanceLock);
+    }
+
     synchronized DiskLayers layerFiles() {
         return new DiskLayers(files.extents(), files.delta(), layers.firstKey(), layers.lastKey());
     }
@@ -500,15 +503,6 @@ public final class MachineDisk implements Volume {
     /** Reads a block of 4096 bytes; beyond the disk's end it is zero. */
     public synchronized void readBlock(long number, long address) throws IOException {
         top.readBlock(number, address);
-    }
-
-    /** Like {@link #readBlock}, but waits up to a minute for a chunk that the node has to fetch. */
-    public void awaitBlock(long number, long address) throws IOException {
-        FETCH_WAIT.call(ChunksAwaitedException.class::isInstance, () -> {
-            requireOpen();
-            readBlock(number, address);
-            return null;
-        });
     }
 
     /** Writes a block of 4096 bytes; what lies beyond the disk's end is ignored. Zeros take no space. */

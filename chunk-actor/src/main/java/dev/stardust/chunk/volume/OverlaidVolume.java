@@ -1,6 +1,8 @@
 package dev.stardust.chunk.volume;
 
+import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
+import java.util.Optional;
 
 /** The chunks below a disk's deltas: its overlay ({@link OverlayFiles}), and its image wherever the overlay has a gap. */
 final class OverlaidVolume extends ReadOnlyVolume {
@@ -27,6 +29,10 @@ final class OverlaidVolume extends ReadOnlyVolume {
 
     Volume image() {
         return image;
+    }
+
+    synchronized Optional<ChunkId> overlayRoot() {
+        return Optional.ofNullable(map).map(ExtentMap::manifest);
     }
 
     synchronized int overlayExtents() {

@@ -4,15 +4,19 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.migration.postcopy.PostCopies;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationReport;
+import dev.stardust.vm.actor.MovingDisks;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.VmHost;
+import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -53,6 +57,25 @@ public final class HostDriver implements WorkerDriver {
      */
     public HostDriver sparing(PageOffers pages) {
         copies.offers = Optional.of(pages);
+        return this;
+    }
+
+    /** Lets disks move as chunks, and be compared with what this host has of them. Call before use. */
+    public HostDriver reusingDisks(MovingDisks disks, Executor blocking) {
+        copies.disks = Optional.of(disks);
+        copies.blocking = new BlockingTasks(blocking);
+        return this;
+    }
+
+    /** Enables incoming post-copy migrations. Call before use. */
+    public HostDriver postCopying(PostCopies incoming) {
+        copies.postCopies = Optional.of(incoming);
+        return this;
+    }
+
+    /** Sets how a guest is asked for its free pages, which are not sent. Call before use. */
+    public HostDriver skippingFree(Function<String, CompletionStage<byte[]>> pages) {
+        copies.freePages = pages;
         return this;
     }
 
@@ -105,6 +128,16 @@ public final class HostDriver implements WorkerDriver {
     @Override
     public CompletionStage<RoundSoFar> soFar(Attempt attempt) {
         return caught(() -> source.soFar(attempt));
+    }
+
+    @Override
+    public RoundSoFar prepared(String attempt) {
+        return target.prepared(attempt);
+    }
+
+    @Override
+    public CompletionStage<Boolean> servePages(Attempt attempt, String session, int mibPerSecond) {
+        return caught(() -> source.servePages(attempt, session, mibPerSecond));
     }
 
     @Override

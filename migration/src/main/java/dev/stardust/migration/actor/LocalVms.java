@@ -10,8 +10,10 @@ import dev.stardust.migration.core.MachineReport;
 import dev.stardust.migration.core.MachineReport.Kind;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.migration.postcopy.PostCopies;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationTag;
+import dev.stardust.vm.actor.MovingDisks;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.ParkSessions;
 import dev.stardust.vm.actor.ReasonCode;
@@ -23,6 +25,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
@@ -66,6 +69,10 @@ final class LocalVms {
     Runnable beforeStream = () -> {};
     Optional<MovingVolumes> volumes = Optional.empty();
     Optional<PageOffers> offers = Optional.empty();
+    Optional<MovingDisks> disks = Optional.empty();
+    Optional<PostCopies> postCopies = Optional.empty();
+    Function<String, CompletionStage<byte[]>> freePages = vm -> CompletableFuture.completedStage(new byte[0]);
+    BlockingTasks blocking = new BlockingTasks(Runnable::run);
 
     LocalVms(
             String self, Path data, String endpoint, VmHost vmHost, Workers workers, ActorRef<HostActor.Command> host) {
@@ -117,7 +124,10 @@ final class LocalVms {
         if (machine.isPresent() && !belongsTo(machine.get().tag(), attempt)) {
             return CompletableFuture.completedFuture(new WorkerResult.Ok());
         }
-        return withVolumes(moving -> moving.leaves(attempt.vm()))
+        return vmHost.find(attempt.vm())
+                .thenCompose(record ->
+                        blocking.run(() -> disks.ifPresent(moving -> record.ifPresent(vm -> moving.keep(vm.spec())))))
+                .thenCompose(kept -> withVolumes(moving -> moving.leaves(attempt.vm())))
                 .thenCompose(deleted -> lookup(attempt.vm()))
                 .thenCompose(record -> record.isEmpty()
                         ? leftOver(attempt, event, machine)

@@ -1,6 +1,7 @@
 package dev.stardust.migration.actor;
 
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.migration.core.MigrationPhase;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.List;
  * @param estimateMs the estimated downtime if the guest were paused after the latest round
  * @param slowedPercent the current or final throttling of the guest
  * @param going the progress of the current round; null if no round is running or it has not been polled yet
+ * @param postCopy the pages that the target has fetched after the final round; null until it has them all
  */
 public record MigrationProgress(
         boolean known,
@@ -31,7 +33,8 @@ public record MigrationProgress(
         long pausedUs,
         long estimateMs,
         int slowedPercent,
-        RoundSoFar going)
+        RoundSoFar going,
+        RoundStats postCopy)
         implements ClusterMessage {
     /** The response of a host that does not know the migration. */
     public static final MigrationProgress UNKNOWN =
@@ -39,6 +42,22 @@ public record MigrationProgress(
 
     public MigrationProgress {
         rounds = List.copyOf(rounds);
+    }
+
+    /** Creates a progress without post-copy. */
+    public MigrationProgress(
+            boolean known,
+            String phase,
+            String detail,
+            String outcome,
+            List<RoundStats> rounds,
+            boolean last,
+            long totalMs,
+            long pausedUs,
+            long estimateMs,
+            int slowedPercent,
+            RoundSoFar going) {
+        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, slowedPercent, going, null);
     }
 
     /** Creates a progress without a current round. */
@@ -81,6 +100,12 @@ public record MigrationProgress(
             long totalMs,
             long pausedUs) {
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
+    }
+
+    /** Returns the response of a target that is fetching chunks. */
+    static MigrationProgress ofTarget(RoundSoFar fetched) {
+        return new MigrationProgress(
+                true, MigrationPhase.PREPARING.name(), "", "", List.of(), false, 0, 0, 0, 0, fetched, null);
     }
 
     /** Returns a text such as "migrating to node-2, 40%". The percentage is that of the current round. */

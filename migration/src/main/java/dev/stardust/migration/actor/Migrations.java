@@ -210,6 +210,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 .onMessage(GetIndex.class, this::onGetIndex)
                 .onMessage(PollProgress.class, this::onPollProgress)
                 .onMessage(RoundProgress.class, this::onRoundProgress)
+                .onMessage(PostCopyReport.class, this::onPostCopyReport)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
                 .onMessage(MachineLost.class, this::onMachineLost)
@@ -240,14 +241,27 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             m.order().replyTo().tell(alreadyMigrating(attempt.vm()));
             return this;
         }
+        Terms terms = m.order().terms();
+        if (terms.postCopy() && OfferFields.in(m.spec()).diskChunks() == null) {
+            m.order()
+                    .replyTo()
+                    .tell(new Answer(
+                            ErrorCode.REFUSED,
+                            "cannot migrate VM " + attempt.vm()
+                                    + " by post-copy: an older Stardust started it. Restart it, or omit --post-copy"));
+            return this;
+        }
         progress.open(attempt.id());
         m.order().replyTo().tell(new Answer(null, ""));
-        Terms terms = m.order().terms();
         MigrationLimits own = terms.over(limits);
         if (SuspendedOffer.in(m.spec()).isPaused()) {
             own = own.withoutDowntimeLimit(); // Throttling would resume the guest.
         }
-        begin(MigrationSourceCore.start(attempt, m.spec(), own), attempt.vm(), attempt.id(), true);
+        begin(
+                MigrationSourceCore.start(attempt, OfferFields.withTerms(m.spec(), terms), own),
+                attempt.vm(),
+                attempt.id(),
+                true);
         Run run = runs.get(attempt.vm());
         run.mibPerSecond = terms.mibPerSecond();
         run.hasTimeout = terms.timeoutS() > 0;
@@ -272,7 +286,17 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onGetProgress(GetProgress m) {
-        m.replyTo().tell(progress.read(m.attempt()));
+        RoundSoFar prepared = worker.prepared(m.attempt());
+        m.replyTo().tell(prepared == null ? progress.read(m.attempt()) : MigrationProgress.ofTarget(prepared));
+        return this;
+    }
+
+    private Behavior<Command> onPostCopyReport(PostCopyReport m) {
+        progress.postCopy(m.attempt().id(), m.progress());
+        Run run = runs.get(m.attempt().vm());
+        worker.servePages(m.attempt(), m.progress().session(), run == null ? 0 : run.mibPerSecond)
+                .whenComplete((has, failure) -> m.replyTo()
+                        .tell(new Answer(failure != null ? ErrorCode.CONFLICT : has ? null : ErrorCode.NOT_FOUND, "")));
         return this;
     }
 
@@ -284,7 +308,15 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                     new Event.Cancel("the migration made no progress for " + ProgressTracker.STALL_LIMIT.toMinutes()
                             + " minutes: see the logs of both hosts, or wait longer with --timeout"));
         }
-        worker.soFar(m.attempt()).thenAccept(round -> me.tell(new RoundProgress(m.attempt(), round)));
+        CompletionStage<RoundSoFar> soFar = run == null || run.core.phase() != MigrationPhase.PREPARING
+                ? worker.soFar(m.attempt())
+                : AskPattern.<Command, MigrationProgress>ask(
+                                peers.apply(m.attempt().target()),
+                                replyTo -> new GetProgress(m.attempt().id(), replyTo),
+                                PIECE_WITHIN,
+                                getContext().getSystem().scheduler())
+                        .thenApply(target -> Objects.requireNonNullElse(target.going(), RoundSoFar.NONE));
+        soFar.thenAccept(round -> me.tell(new RoundProgress(m.attempt(), round)));
         return this;
     }
 
@@ -318,8 +350,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         Run run = runs.get(attempt.vm());
         switch (MigrationRouting.route(self, message, run != null)) {
             case TO_CORE -> {
-                if (run.source && reportsRunning(message)) {
-                    progress.resumed(run.attempt);
+                if (run.source) {
+                    progress.heard(run.attempt, message);
                 }
                 feed(run, new Event.Peer(message));
             }
@@ -330,11 +362,6 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 getContext().getLog().debug("dropped a '{}' message that belongs to no running migration", wire.kind());
         }
         return this;
-    }
-
-    private static boolean reportsRunning(PeerMessage message) {
-        return message instanceof PeerMessage.Running
-                || (message instanceof PeerMessage.Beat beat && beat.phase() == MigrationPhase.RESUMING);
     }
 
     private Behavior<Command> onGuestPaused(GuestPaused m) {

@@ -66,13 +66,16 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     /**
      * Target: finds the files that probably hold pages of an incoming VM. This may take longer than creating its
      * machine.
+     *
+     * @param mayMap whether the machine may map such a file as its RAM
      */
-    CompletionStage<Offer> gather(ResolvedSpec vm, OfferedIndexes indexes) {
+    CompletionStage<Offer> gather(ResolvedSpec vm, OfferedIndexes indexes, boolean mayMap) {
         Path folder = left.desk(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
                 .completeOnTimeout(null, TIMEOUT_S, TimeUnit.SECONDS)
-                .thenCompose(borrowed -> withTimeout(vm.name(), folder, NONE, () -> offer(vm, folder, indexes)));
+                .thenCompose(
+                        borrowed -> withTimeout(vm.name(), folder, NONE, () -> offer(vm, folder, indexes, mayMap)));
     }
 
     /** Target: opens a stream that may refer to pages of these files, and returns its session with the index added. */
@@ -112,14 +115,14 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         return machine.workerFolder().resolve("known-" + UUID.randomUUID());
     }
 
-    private Offer offer(ResolvedSpec vm, Path folder, OfferedIndexes indexes) throws IOException {
+    private Offer offer(ResolvedSpec vm, Path folder, OfferedIndexes indexes, boolean mayMap) throws IOException {
         List<Path> files = left.like(vm, Files.createDirectories(folder));
         Index index = files.isEmpty() ? null : indexes.of(vm.name(), files);
         if (index == null || index.bytes() == 0) {
             delete(folder);
             return NONE;
         }
-        return new Offer(folder, files, index, left.giveAsRam(vm, files));
+        return new Offer(folder, files, index, mayMap && left.giveAsRam(vm, files));
     }
 
     /**

@@ -4,8 +4,10 @@ import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.migration.core.Convergence;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.MigrationPhase;
+import dev.stardust.migration.core.PeerMessage;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.postcopy.PostCopy;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -34,6 +36,12 @@ final class ProgressTracker {
         private long pausedNs;
         private long runsNs;
         private long endedNs;
+
+        /** The bytes that the target has fetched as chunks. They count towards the first round. */
+        private long fetchedBytes;
+
+        /** Null unless the migration uses post-copy. */
+        private PostCopy.Progress postCopy;
     }
 
     private final Map<String, AttemptProgress> pages = new LinkedHashMap<>() {
@@ -59,9 +67,33 @@ final class ProgressTracker {
         AttemptProgress page = pages.get(attempt);
         if (page != null) {
             page.advancedNs = System.nanoTime();
-            page.rounds.add(stats);
-            Measurements.count(Measurements.Counted.MIGRATION_BYTES, stats.wireBytes());
+            RoundStats all = page.rounds.isEmpty() ? stats.plusBytes(page.fetchedBytes) : stats;
+            page.rounds.add(all);
+            Measurements.count(Measurements.Counted.MIGRATION_BYTES, all.wireBytes());
             page.last = last;
+        }
+    }
+
+    /** Notes a message from the target. */
+    void heard(String attempt, PeerMessage message) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null && message instanceof PeerMessage.Accepted accepted) {
+            page.fetchedBytes = IncomingDisks.fetchedBytesIn(accepted.session());
+        } else if (message instanceof PeerMessage.Running
+                || (message instanceof PeerMessage.Beat beat && beat.phase() == MigrationPhase.RESUMING)) {
+            resumed(attempt);
+        }
+    }
+
+    void postCopy(String attempt, PostCopy.Progress report) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null && report.totalPages() > 0) {
+            long before = page.postCopy == null ? 0 : page.postCopy.bytes();
+            Measurements.count(Measurements.Counted.MIGRATION_BYTES, Math.max(0, report.bytes() - before));
+            page.postCopy = report;
+        }
+        if (report.running()) {
+            resumed(attempt);
         }
     }
 
@@ -129,6 +161,11 @@ final class ProgressTracker {
         }
         long nowNs = System.nanoTime();
         long endNs = page.runsNs != 0 ? page.runsNs : page.endedNs != 0 ? page.endedNs : nowNs;
+        PostCopy.Progress rest = page.postCopy;
+        long restUs = ((page.endedNs != 0 ? page.endedNs : nowNs) - endNs) / 1_000;
+        int next = page.rounds.size() + 1;
+        RoundSoFar going =
+                rest == null ? page.going : new RoundSoFar(next, rest.donePages(), rest.totalPages(), restUs);
         return new MigrationProgress(
                 true,
                 page.phase.name(),
@@ -136,10 +173,14 @@ final class ProgressTracker {
                 page.outcome,
                 page.rounds,
                 page.last,
-                (endNs - page.startedNs) / 1_000_000,
+                (endNs - page.startedNs) / 1_000_000 + (rest == null ? 0 : restUs / 1_000),
                 page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000,
                 page.estimateMs,
                 page.slowedPercent,
-                page.outcome.isEmpty() && page.going.round() > page.rounds.size() ? page.going : null);
+                page.outcome.isEmpty() && going.round() >= next ? going : null,
+                rest == null || page.outcome.isEmpty()
+                        ? null
+                        : new RoundStats(
+                                next, rest.donePages(), rest.donePages(), 0, 0, 0, 0, 0, rest.bytes(), restUs, 0));
     }
 }

@@ -1,9 +1,12 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
@@ -28,7 +31,11 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Executes the source side's migration commands on this host's workers and files. */
 final class SourceDriver {
+    /** A first round that is shorter than this would end before the guest has listed its free pages. */
+    private static final long FREE_PAGES_AFTER_MS = 250;
+
     private final LocalVms copies;
+    private final MigrationMemory memory = MigrationMemory.ofThisMachine();
 
     /** The VMs that were woken for their current migration. */
     private final Map<String, VmRecord.Suspended> woken = new ConcurrentHashMap<>();
@@ -43,6 +50,7 @@ final class SourceDriver {
             woken.compute(vm, (name, earlier) -> state.isSleeping() ? state.suspended() : null);
             CompletionStage<?> awake = state.isSleeping() ? copies.wake(vm) : CompletableFuture.completedStage(null);
             return awake.thenCompose(done -> describe(vm, spec))
+                    .thenCompose(offer -> withDiskChunks(vm, offer))
                     .thenApply(state::addedTo)
                     .whenComplete((offer, failure) -> {
                         if (failure != null) {
@@ -60,6 +68,15 @@ final class SourceDriver {
                 .thenCompose(is -> copies.volumes
                         .map(moving -> moving.offered(is))
                         .orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
+    }
+
+    /** An older worker does not know the request, and sends all written blocks. */
+    private CompletionStage<String> withDiskChunks(String vm, String offer) {
+        return copies.workers
+                .machine(vm)
+                .map(machine -> machine.request(MigrationOps.SEND_DISKS, Map.of(), LocalVms.QUICK)
+                        .handle((chunks, failure) -> failure == null ? OfferFields.withChunks(offer, chunks) : offer))
+                .orElseGet(() -> CompletableFuture.completedStage(offer));
     }
 
     private SuspendedOffer stateOf(VmRecord vm) {
@@ -106,14 +123,68 @@ final class SourceDriver {
                         known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
                 .thenCompose(begun -> requireStateAsOffered(command))
                 .thenCompose(same -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
-                .thenCompose(tagged -> machine.request(
+                .thenCompose(tagged -> reserveMemory(attempt))
+                .thenCompose(reserved -> machine.request(
                         MigrationOps.SEND_START,
-                        new MigrationOps.SendStart(copies.aeronFolder.toString(), command.session()),
+                        new MigrationOps.SendStart(copies.aeronFolder.toString(), withEndpoint(command.session())),
                         LocalVms.QUICK));
+        if (!SuspendedOffer.in(command.session()).isPaused()) {
+            started.thenRun(
+                    () -> Background.shared().after("free-pages", FREE_PAGES_AFTER_MS, () -> skipFreePages(attempt)));
+        }
         return copies.offers
                 .<CompletionStage<?>>map(pages -> pages.send(machine, command.session(), target, started))
                 .orElse(started)
                 .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    private String withEndpoint(String session) {
+        return Json.read(session, ObjectNode.class)
+                .put(MigrationOps.REPLY_ENDPOINT, copies.endpoint)
+                .toString();
+    }
+
+    /** Waits for other migrations if necessary. Fails once this one is cancelled. */
+    private CompletionStage<?> reserveMemory(Attempt attempt) {
+        return copies.lookup(attempt.vm())
+                .thenApply(record -> record.orElseThrow().spec().memoryMib())
+                .thenCompose(guestMib -> RetryPolicy.POLL.repeatUntil(
+                        Boolean::booleanValue, () -> CompletableFuture.completedStage(attempt)
+                                .thenApply(copies::machine)
+                                .thenApply(machine -> memory.reserve(machine.name(), guestMib, this::isMigrating))));
+    }
+
+    private boolean isMigrating(String vm) {
+        return copies.workers
+                .machine(vm)
+                .filter(machine -> MigrationTag.isOutgoing(machine.tag()))
+                .isPresent();
+    }
+
+    /** Any failure only means that more pages are sent. The list is valid only for the session that was tracking writes. */
+    private void skipFreePages(Attempt attempt) {
+        CompletableFuture.completedStage(attempt)
+                .thenCompose(this::soFar)
+                .thenCompose(round -> round.round() > 1
+                        ? CompletableFuture.completedStage(new byte[0])
+                        : copies.freePages.apply(attempt.vm()))
+                .thenCompose(runs -> copies.machine(attempt)
+                        .request(MigrationOps.SEND_FREE, new MigrationOps.Free(runs), LocalVms.QUICK));
+    }
+
+    CompletionStage<Boolean> servePages(Attempt attempt, String session, int mibPerSecond) {
+        if (copies.workers.machine(attempt.vm()).isEmpty()) {
+            return CompletableFuture.completedStage(false);
+        }
+        if (session == null) {
+            return CompletableFuture.completedStage(true);
+        }
+        copies.beforeStream.run();
+        MigrationOps.ServePages request =
+                new MigrationOps.ServePages(copies.aeronFolder.toString(), copies.endpoint, session, mibPerSecond);
+        return copies.machine(attempt)
+                .request(MigrationOps.SEND_PAGES, request, LocalVms.QUICK)
+                .thenApply(serves -> true);
     }
 
     /** The saved record keeps the state from before the migration. */

@@ -3,34 +3,45 @@ package dev.stardust.migration.actor;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
+import dev.stardust.migration.postcopy.PostCopy;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.BootId;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationTag;
+import dev.stardust.vm.actor.PostCopyVms;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.BlockingTasks;
+import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /** Executes the target side's migration commands on this host's workers and files. */
 final class TargetDriver {
     private final LocalVms copies;
     private final Map<Attempt, CompletableFuture<?>> preparing = new ConcurrentHashMap<>();
+
+    /** The disks that are being prepared, by the id of their attempt. */
+    private final Map<String, IncomingDisks> fetching = new ConcurrentHashMap<>();
 
     TargetDriver(LocalVms copies) {
         this.copies = copies;
@@ -39,7 +50,16 @@ final class TargetDriver {
     CompletionStage<WorkerResult> prepare(WorkerCommand.PrepareIncoming command) {
         CompletableFuture<WorkerResult> prepared = prepareIncoming(command).toCompletableFuture();
         preparing.put(command.attempt(), prepared);
-        return prepared.whenComplete((done, failure) -> preparing.remove(command.attempt(), prepared));
+        return prepared.whenComplete((done, failure) -> {
+            fetching.remove(command.attempt().id());
+            preparing.remove(command.attempt(), prepared);
+        });
+    }
+
+    RoundSoFar prepared(String attempt) {
+        return Optional.ofNullable(fetching.get(attempt))
+                .map(IncomingDisks::soFar)
+                .orElse(null);
     }
 
     CompletionStage<byte[]> indexPiece(String id, long offset) {
@@ -61,6 +81,11 @@ final class TargetDriver {
                 Json.read(command.spec(), ResolvedSpec.class),
                 attempt.epoch() + 1,
                 new VmRecord.Arrival(attempt.id(), BootId.current(), state.suspended()));
+        OfferFields offer = OfferFields.in(command.spec());
+        Optional<IncomingDisks> disks = copies.disks
+                .filter(moving -> offer.diskChunks() != null)
+                .map(moving -> new IncomingDisks(moving, record.spec(), offer));
+        disks.ifPresent(incoming -> fetching.put(attempt.id(), incoming));
         return copies.lookup(attempt.vm())
                 .thenCompose(before -> {
                     if (before.isPresent()
@@ -72,11 +97,24 @@ final class TargetDriver {
                     return copies.vmHost.clearNamesake(record.name());
                 })
                 .thenCompose(cleared -> copies.offers
-                        .map(pages -> receiveWithPageReuse(pages, record, command))
-                        .orElseGet(() ->
-                                incoming(record, command).thenCompose(machine -> receive(machine, List.of(), false))))
+                        .map(pages -> receiveWithPageReuse(pages, record, command, disks))
+                        .orElseGet(() -> incoming(record, command, disks)
+                                .thenCompose(machine -> receive(machine, List.of(), false))))
+                .thenApply(session -> disks.map(ready -> ready.addedTo(session)).orElse(session))
+                .thenCompose(session -> offer.postCopy()
+                        ? copies.blocking.get(() -> startPostCopy(attempt, record, session))
+                        : CompletableFuture.completedStage(session))
                 .thenApply(session ->
                         new WorkerResult.Session(state.isPaused() ? forPausedGuest(state, session) : session));
+    }
+
+    /** There is no handover, so that the source never resumes a guest that has run here. */
+    private String startPostCopy(Attempt attempt, VmRecord record, String session) {
+        var unused = copies.postCopies.orElseThrow().of(attempt).orElseThrow();
+        return Json.read(session, ObjectNode.class)
+                .put(MigrationOps.TAKES_OVER, false)
+                .put(MigrationOps.POST_COPY_PAGES, PostCopyMemory.piecePages(record.spec()))
+                .toString();
     }
 
     /** A handover would resume the guest. */
@@ -87,21 +125,47 @@ final class TargetDriver {
     }
 
     private CompletionStage<String> receiveWithPageReuse(
-            PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
-        CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec(), copies.indexes);
-        return incoming(record, command)
+            PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command, Optional<IncomingDisks> disks) {
+        CompletionStage<PageOffers.Offer> gathered = pages.gather(
+                record.spec(), copies.indexes, !OfferFields.in(command.spec()).postCopy());
+        return incoming(record, command, disks)
                 .thenCompose(machine -> gathered.thenCompose(
                         offer -> pages.receive(offer, machine, (known, inPlace) -> receive(machine, known, inPlace))))
                 .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
     }
 
-    private CompletionStage<RemoteMachine> incoming(VmRecord record, WorkerCommand.PrepareIncoming command) {
+    private CompletionStage<RemoteMachine> incoming(
+            VmRecord record, WorkerCommand.PrepareIncoming command, Optional<IncomingDisks> disks) {
+        String tag = MigrationTag.incoming(Json.write(command.attempt()));
         return copies.vmHost
                 .save(record)
-                .thenCompose(saved -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
-                .thenCompose(
-                        made -> copies.vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))
+                .thenCompose(saved -> withDisks(disks, incoming -> incoming::fetch))
+                .thenCompose(fetched -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
+                .thenCompose(made -> withDisks(disks, incoming -> incoming::fill))
+                .thenCompose(filled -> OfferFields.in(command.spec()).postCopy()
+                        ? incomingByPostCopy(record, tag)
+                        : copies.vmHost.incoming(record, tag))
                 .thenCompose(machine -> copies.adopt(record, machine).thenApply(in -> machine));
+    }
+
+    /** These steps can take hours, so they do not occupy the blocking pool. */
+    private static CompletionStage<Void> withDisks(
+            Optional<IncomingDisks> disks, Function<IncomingDisks, BlockingTasks.Step> step) {
+        return disks.map(step)
+                .map(new BlockingTasks(Background.shared().executor("incoming-disks"))::run)
+                .orElseGet(() -> CompletableFuture.completedFuture(null));
+    }
+
+    private CompletionStage<RemoteMachine> incomingByPostCopy(VmRecord record, String tag) {
+        PostCopyVms vms = copies.postCopies.orElseThrow().vms();
+        return vms.create(record, tag).thenCompose(machine -> copies.blocking
+                .get(() -> new MigrationOps.Base(vms.base(record.spec())))
+                .thenCompose(base -> machine.request(MigrationOps.RECEIVE_BASE, base, LocalVms.QUICK))
+                .thenApply(told -> machine));
+    }
+
+    private Optional<PostCopy> postCopy(Attempt attempt) {
+        return copies.postCopies.flatMap(all -> all.of(attempt));
     }
 
     private CompletionStage<String> receive(RemoteMachine machine, List<String> known, boolean inPlace) {
@@ -119,7 +183,9 @@ final class TargetDriver {
     CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {
         RemoteMachine machine = copies.tagged(attempt).orElse(null);
         WorkerResult none = new WorkerResult.HandedOver(false);
-        if (machine == null) {
+        Optional.ofNullable(fetching.get(attempt.id())).ifPresent(IncomingDisks::cancel);
+        // Post-copy has no handover, and its worker may be blocked on a page.
+        if (machine == null || postCopy(attempt).isPresent()) {
             return CompletableFuture.completedStage(none);
         }
         return ifKnown(machine, MigrationOps.RECEIVE_STOP)
@@ -148,11 +214,12 @@ final class TargetDriver {
                 .machine(attempt.vm())
                 .orElseThrow(() ->
                         new IllegalStateException("the incoming copy of VM " + attempt.vm() + " no longer exists"));
-        return copies.lookup(attempt.vm())
-                .thenCompose(record -> {
-                    VmRecord now = record.orElseThrow(
-                                    () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
-                            .startedFor(attempt.id(), command.epoch());
+        Optional<PostCopy> pages = postCopy(attempt);
+        if (pages.isPresent()) {
+            return started(command).thenCompose(record -> resumeByPostCopy(attempt, machine, record, pages.get()));
+        }
+        return started(command)
+                .thenCompose(now -> {
                     boolean paused = now.state() == VmState.PAUSED;
                     VmEvent arrived = paused
                             ? new VmEvent.Paused(now.reason(), now.reasonCode())
@@ -171,13 +238,57 @@ final class TargetDriver {
                                 }
                             });
                 })
-                .thenCompose(done -> machine.status())
-                .thenApply(status -> {
-                    // An incoming VM ignores status updates from its machine, so send the current status again.
-                    copies.host.tell(new HostActor.MachineTold(
-                            new MachineInfo(attempt.vm(), command.epoch(), "", status.phase(), status.reason())));
-                    return new WorkerResult.Ok();
+                .thenCompose(done -> reportStatus(machine))
+                .thenApply(done -> new WorkerResult.Ok());
+    }
+
+    private CompletionStage<VmRecord> started(WorkerCommand.ResumeTarget command) {
+        Attempt attempt = command.attempt();
+        return copies.lookup(attempt.vm()).thenApply(record -> record.orElseThrow(
+                        () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
+                .startedFor(attempt.id(), command.epoch()));
+    }
+
+    /** An incoming VM ignores status updates from its machine, so send the current status again. */
+    private CompletionStage<Void> reportStatus(RemoteMachine machine) {
+        return machine.status()
+                .thenAccept(status -> copies.host.tell(new HostActor.MachineTold(
+                        new MachineInfo(machine.name(), machine.epoch(), "", status.phase(), status.reason()))));
+    }
+
+    /** The machine keeps its tag until its memory is complete, so that a restarted node continues here. */
+    private CompletionStage<WorkerResult> resumeByPostCopy(
+            Attempt attempt, RemoteMachine machine, VmRecord record, PostCopy pages) {
+        CompletionStage<Optional<String>> complete = copies.vmHost
+                .markStarted(attempt.vm())
+                .thenCompose(marked -> resumeUnlessExited(machine))
+                .thenCompose(runs -> machine.place(record.epoch(), machine.tag()))
+                .thenCompose(placed -> pages.running(record))
+                .thenCompose(held -> reportStatus(machine))
+                .thenCompose(reported -> pages.ended());
+        // A loss must also end a step that is blocked on a page.
+        CompletionStage<Optional<String>> lost =
+                pages.ended().thenCompose(why -> why.isPresent() ? pages.ended() : complete);
+        return complete.applyToEither(lost, why -> why)
+                .thenCompose(why -> why.map(reason -> destroyIncomplete(machine, record, reason))
+                        .orElseGet(() -> untagIfAlive(machine, record)))
+                .thenApply(result -> {
+                    copies.postCopies.orElseThrow().end(attempt);
+                    return result;
                 });
+    }
+
+    private CompletionStage<WorkerResult> destroyIncomplete(RemoteMachine machine, VmRecord record, String reason) {
+        return copies.stepIfApplies(record.name(), new VmEvent.MachineFailed(reason), record)
+                .thenCompose(failed -> machine.destroy().exceptionally(gone -> null))
+                .thenApply(destroyed -> new WorkerResult.MemoryLost(reason));
+    }
+
+    private CompletionStage<WorkerResult> untagIfAlive(RemoteMachine machine, VmRecord record) {
+        return copies.workers.machine(record.name()).filter(machine::equals).isEmpty()
+                ? CompletableFuture.completedStage(
+                        new WorkerResult.MemoryLost("the VM stopped before its memory was complete"))
+                : machine.place(record.epoch(), "").thenApply(untagged -> new WorkerResult.Ok());
     }
 
     private static CompletionStage<Void> resumeUnlessExited(RemoteMachine machine) {
@@ -193,9 +304,13 @@ final class TargetDriver {
      * from an attempt must not destroy a stopped VM that belongs here.
      */
     CompletionStage<WorkerResult> discardIncoming(Attempt attempt) {
+        Optional.ofNullable(fetching.get(attempt.id())).ifPresent(IncomingDisks::cancel);
         return preparing
                 .getOrDefault(attempt, CompletableFuture.completedFuture(null))
-                .exceptionally(failure -> null)
+                .handle((done, failure) -> {
+                    copies.postCopies.ifPresent(all -> all.end(attempt));
+                    return null;
+                })
                 .thenCompose(over -> copies.vmHost.find(attempt.vm()))
                 .thenCompose(record -> copies.workers.machine(attempt.vm()).isEmpty()
                                 && record.filter(found -> !isArriving(found, attempt))

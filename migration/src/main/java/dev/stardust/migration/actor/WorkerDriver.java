@@ -49,6 +49,19 @@ public interface WorkerDriver {
         return run(command);
     }
 
+    /** Returns how far the target of a migration has fetched the chunks of its disks; null if it is not doing so. */
+    default RoundSoFar prepared(String attempt) {
+        return null;
+    }
+
+    /**
+     * Serves the pages of a post-copy migration on the target's session, unless that is null. Returns false if this host
+     * no longer has the VM. Internal: not part of the supported API.
+     */
+    default CompletionStage<Boolean> servePages(Attempt attempt, String session, int mibPerSecond) {
+        return CompletableFuture.completedStage(false);
+    }
+
     /** Serves a piece of a page index: see {@link IndexSource}. */
     default CompletionStage<byte[]> indexPiece(String id, long offset) {
         return IndexSource.NONE.piece(id, offset);

@@ -114,10 +114,9 @@ public final class Convergence {
         double microsPerPage = DEFAULT_MICROS_PER_PAGE;
         for (RoundStats round : rounds) {
             long sent = round.sentPages() + round.diskBlocks();
-            // A round with few pages measures its fixed cost, not the bandwidth.
-            if (sent >= 64) {
-                microsPerPage = (double) round.micros() / sent;
-            }
+            double measured = (double) round.micros() / Math.max(1, sent);
+            // A round with few pages mostly measures its fixed cost, which is only an upper bound.
+            microsPerPage = sent >= 64 ? measured : sent > 0 ? Math.min(microsPerPage, measured) : microsPerPage;
         }
         return Math.round(rounds.get(rounds.size() - 1).dirtyPages() * microsPerPage / 1000);
     }

@@ -272,6 +272,8 @@ public final class MigrationTargetCore extends MigrationCore {
             commit();
         } else if (done instanceof Withdraw && result instanceof WorkerResult.HandedOver handed) {
             withdrawn(handed.yes());
+        } else if (done instanceof ResumeTarget && result instanceof WorkerResult.MemoryLost lost) {
+            gone(true, lost.reason());
         } else if (done instanceof ResumeTarget) {
             running();
         } else if (done instanceof Inspect && result instanceof WorkerResult.Report report) {

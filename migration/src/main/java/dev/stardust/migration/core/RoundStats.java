@@ -31,4 +31,20 @@ public record RoundStats(
         long diskBlocks,
         long wireBytes,
         long micros,
-        long dirtyPages) {}
+        long dirtyPages) {
+    /** Returns these statistics with bytes that have crossed the link on another stream. */
+    public RoundStats plusBytes(long more) {
+        return new RoundStats(
+                round,
+                scannedPages,
+                sentPages,
+                zeroPages,
+                basePages,
+                samePages,
+                unchangedPages,
+                diskBlocks,
+                wireBytes + more,
+                micros,
+                dirtyPages);
+    }
+}

@@ -8,13 +8,19 @@ import java.util.concurrent.TimeUnit;
  * @param downtimeMs the longest time for which the guest may be paused
  * @param timeoutS the timeout for the whole migration
  * @param mibPerSecond the bandwidth limit while the guest runs
+ * @param postCopy whether the guest may resume on the target before all its pages have arrived
  */
-public record Terms(int downtimeMs, int timeoutS, int mibPerSecond) {
+public record Terms(int downtimeMs, int timeoutS, int mibPerSecond, boolean postCopy) {
     /** The largest allowed timeout. */
     public static final int LONGEST_S = 86_400;
 
     /** All defaults. */
     public static final Terms USUAL = new Terms(0, 0, 0);
+
+    /** Creates options without post-copy. */
+    public Terms(int downtimeMs, int timeoutS, int mibPerSecond) {
+        this(downtimeMs, timeoutS, mibPerSecond, false);
+    }
 
     /** Returns the {@code usual} limits with these options applied. */
     public MigrationLimits over(MigrationLimits usual) {

@@ -60,7 +60,8 @@ public sealed interface WorkerCommand {
 
     /**
      * Target: record in a file that the attempt's guest is started here. Only then run the machine under the epoch and
-     * release its disk flushes. It is not an error if the guest is already running.
+     * release its disk flushes. It is not an error if the guest is already running. With post-copy, it returns when the
+     * memory is complete, or {@link WorkerResult.MemoryLost}.
      */
     record ResumeTarget(Attempt attempt, long epoch) implements WorkerCommand {}
 

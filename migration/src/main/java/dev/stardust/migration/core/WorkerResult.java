@@ -19,4 +19,7 @@ public sealed interface WorkerResult {
      * and has everything on stable storage.
      */
     record HandedOver(boolean yes) implements WorkerResult {}
+
+    /** The guest was started by post-copy, and then destroyed because its remaining pages cannot be fetched. */
+    record MemoryLost(String reason) implements WorkerResult {}
 }

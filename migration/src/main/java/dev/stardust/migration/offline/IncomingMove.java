@@ -1,38 +1,60 @@
 package dev.stardust.migration.offline;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskTransfer;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.stream.FrameHandler;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
+import dev.stardust.cluster.stream.StreamTransport;
+import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.core.RoundStats;
+import dev.stardust.migration.disk.BlockFrames;
+import dev.stardust.migration.disk.BlockHashes;
+import dev.stardust.migration.disk.BlockReceiver;
 import dev.stardust.migration.page.PageApplier;
+import dev.stardust.migration.page.PageFrameException;
+import dev.stardust.migration.page.PageStreamTarget;
 import dev.stardust.migration.stream.SessionResources;
+import dev.stardust.migration.stream.StreamWriter;
+import dev.stardust.vm.actor.ChunkFetch;
 import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.start.BlockingTasks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import org.agrona.concurrent.IdleStrategy;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** The target of an offline move. It commits the move once all data is durable on this host. */
-final class IncomingMove extends MoveSide {
+final class IncomingMove extends MoveSide implements PageStreamTarget {
     private static final int FRAGMENTS_PER_POLL = 256;
-
-    /** {@link MovedData.Writer} checks the size of each part. */
-    private static final long[] ANY_SIZE = {Integer.MAX_VALUE};
 
     private final String offerJson;
     private final ActorRef<OfflineMoves.Accepted> source;
-    private List<MovedData.Part> parts;
+    private List<MovedData.Part> offered;
+    private volatile ChunkFetch fetch;
     private boolean accepted;
 
-    /** The number of parts that were created, and the last of them while it is open. */
-    private int created;
+    /** Null if the source compares no blocks. */
+    private StreamWriter replies;
 
-    private MovedData.Writer writer;
+    private CompletableFuture<Void> hashing = CompletableFuture.completedFuture(null);
+
+    // The part that is being received: a file, or a disk with its receiver.
+    private MovedData.Writer file;
+    private MachineDisk disk;
+    private BlockReceiver blocks;
 
     IncomingMove(OfflineMoves.Host host, OfflineMoves.Receive request) {
         super(host, request.move());
@@ -44,21 +66,26 @@ final class IncomingMove extends MoveSide {
     void transfer(SessionResources resources, Lane timers) throws IOException {
         OfflineMoves.Offer offer = Json.read(offerJson, OfflineMoves.Offer.class);
         validate(offer);
-        parts = offer.parts();
-        host.data().requireSpace(parts);
+        offered = offer.parts();
+        host.data().requireSpace(offered);
         hold.takeIncoming(offer.records());
-        resources.add(this::closePart);
-        StreamReceiver stream =
-                resources.add(resources.add(host.streams().get()).openReceiver());
-        PageApplier applier = resources.add(new PageApplier(
-                OfflineMoves.noMemory(resources), null, ANY_SIZE, (disk, block, address) -> write(block, address)));
-        nextPart();
+        fetch = host.data().newFetch(offer.mibPerSecond(), cancelled);
+        StreamTransport transport = resources.add(host.streams().get());
+        StreamReceiver stream = resources.add(transport.openReceiver());
+        if (offer.replyTo() != null) {
+            replies = new StreamWriter(resources.add(transport.openSender(offer.replyTo())));
+            var unused = cancelled.thenRun(replies::cancel);
+        }
         accepted = true;
-        source.tell(new OfflineMoves.Accepted(Json.write(stream.session())));
-        receive(stream, applier);
-        for (MovedData.Part part : parts) {
-            checkCancelled();
-            host.data().fetchOrigin(part);
+        source.tell(new OfflineMoves.Accepted(((ObjectNode) Json.tree(stream.session()))
+                .put(OfflineMoves.COMPARES, replies != null)
+                .toString()));
+        try {
+            nextPart();
+            receive(stream, BlockFrames.applier(Integer.MAX_VALUE, this, resources));
+        } finally {
+            stopHashing();
+            closePart();
         }
         hold.store();
         checkCancelled();
@@ -72,6 +99,9 @@ final class IncomingMove extends MoveSide {
         boolean valid = offered.equals(move.vms())
                 && offer.records().size() == offered.size()
                 && offer.records().stream().allMatch(vm -> vm.state().rests())
+                && offer.parts().stream()
+                        .allMatch(part -> (part.chunks() != null)
+                                == (offer.replyTo() != null && part.type() != MovedData.Type.FILE))
                 && offer.parts().stream()
                         .allMatch(part -> part.type() == MovedData.Type.VOLUME
                                 ? move.volumes().contains(part.owner())
@@ -95,31 +125,92 @@ final class IncomingMove extends MoveSide {
             checkCancelled();
             idle.idle(stream.poll(frames, FRAGMENTS_PER_POLL));
         }
-        if (!applier.isComplete() || applier.rounds() != parts.size() + 1) {
-            throw new IOException("the stream ended after " + applier.rounds() + " of " + parts.size() + " parts");
+        if (!applier.isComplete() || applier.rounds() != offered.size() + 1) {
+            throw new IOException("the stream ended after " + applier.rounds() + " of " + offered.size() + " parts");
         }
     }
 
-    private void write(long block, long address) {
-        if (writer == null) {
-            throw new IllegalStateException("received a block after the last part");
+    @Override
+    public void block(int number, long block, long address) {
+        if (file != null) {
+            unchecked(() -> file.accept(block, address));
+        } else {
+            blocksUpTo(block + 1).block(number, block, address);
         }
-        unchecked(() -> writer.accept(block, address));
+    }
+
+    @Override
+    public void hole(int number, long first, long count) {
+        blocksUpTo(first + count).hole(number, first, count);
+    }
+
+    @Override
+    public void revert(int number, long first, long count) {
+        blocksUpTo(first + count).revert(number, first, count);
+    }
+
+    private BlockReceiver blocksUpTo(long end) {
+        if (disk == null || (end - 1) * DeltaVolume.BLOCK_BYTES >= disk.sizeBytes()) {
+            throw new PageFrameException("received a block outside of the offered disks");
+        }
+        return blocks;
     }
 
     private void nextPart() throws IOException {
+        if (disk != null) {
+            hashing.join();
+            blocks.endRound();
+        }
         closePart();
-        if (created < parts.size()) {
-            writer = host.data().create(parts.get(created++));
+        if (parts.size() == offered.size()) {
+            return;
+        }
+        MovedData.Part part = offered.get(parts.size());
+        parts = offered.subList(0, parts.size() + 1);
+        if (part.type() == MovedData.Type.FILE) {
+            file = host.data().createFile(part);
+            return;
+        }
+        disk = host.data().createDisk(part, fetch);
+        blocks = new BlockReceiver(disk);
+        if (replies != null) {
+            DiskTransfer content = disk.transfer();
+            BitSet present = content.deltaBlocks();
+            hashing = new BlockingTasks(Background.shared().executor("move-hashes"))
+                    .run(() -> new BlockHashes(replies).send(content, present))
+                    .toCompletableFuture();
+            var unused = hashing.exceptionally(failure -> {
+                if (!(Causes.of(failure) instanceof CancellationException)) {
+                    cancelled.complete("cannot send the hashes of its blocks: " + Causes.text(failure));
+                }
+                return null;
+            });
         }
     }
 
-    private void closePart() throws IOException {
-        MovedData.Writer open = writer;
-        writer = null;
-        if (open != null) {
-            open.close();
+    private void stopHashing() {
+        if (replies != null) {
+            replies.cancel();
         }
+        hashing.exceptionally(failure -> null).join();
+    }
+
+    private void closePart() throws IOException {
+        MovedData.Writer openFile = file;
+        MachineDisk openDisk = disk;
+        file = null;
+        disk = null;
+        try (openFile;
+                openDisk) {
+            blocks = null;
+        }
+    }
+
+    /** The source adds the bytes of the chunks to its own. */
+    @Override
+    MigrationProgress progress() {
+        long bytes = fetch == null ? 0 : fetch.wireBytes();
+        return progress(List.of(new RoundStats(1, 0, 0, 0, 0, 0, 0, 0, bytes, 0, 0)), null);
     }
 
     private static void unchecked(BlockingTasks.Step step) {

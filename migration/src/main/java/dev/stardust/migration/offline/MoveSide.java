@@ -14,6 +14,7 @@ import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.vm.actor.MoveHold;
+import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -39,6 +40,9 @@ abstract class MoveSide {
 
     /** Completes with the cause of a cancellation. The cause is empty if another host or a user has ended the move. */
     final CompletableFuture<String> cancelled = new CompletableFuture<>();
+
+    /** The parts of which this host has a whole or partial copy. */
+    List<MovedData.Part> parts = List.of();
 
     private final long startNs = System.nanoTime();
 
@@ -92,6 +96,9 @@ abstract class MoveSide {
             return;
         }
         try {
+            if (move.hasArrived(decided) == host.id().equals(move.source())) {
+                host.data().keep(parts);
+            }
             hold.release(decided);
         } catch (IOException | RuntimeException e) {
             LOG.warn("cannot clean up after the move of {}: {}", move.names(), Causes.text(e));
@@ -170,9 +177,7 @@ abstract class MoveSide {
                 now == null ? going : null);
     }
 
-    MigrationProgress progress() {
-        return progress(List.of(), null);
-    }
+    abstract MigrationProgress progress();
 
     static <T> T await(CompletionStage<T> step) {
         return step.toCompletableFuture().join();

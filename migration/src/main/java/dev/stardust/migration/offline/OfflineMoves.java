@@ -7,14 +7,12 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
-import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.Migrations.Command;
 import dev.stardust.migration.core.Terms;
-import dev.stardust.migration.page.PageRange;
-import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.MovedData;
@@ -97,8 +95,16 @@ public final class OfflineMoves {
         }
     }
 
-    /** The VMs of a move, and the parts that its stream carries, in order. */
-    record Offer(List<VmRecord> records, List<MovedData.Part> parts) {}
+    /**
+     * The VMs of a move, and the parts that its stream carries, in order. An older source sends only these.
+     *
+     * @param replyTo the stream for the hashes of the blocks that the target has
+     * @param mibPerSecond the bandwidth limit, or 0
+     */
+    record Offer(List<VmRecord> records, List<MovedData.Part> parts, StreamSession replyTo, int mibPerSecond) {}
+
+    /** A field of the target's session: its disks start from the parts' chunks, and it sends hashes for each. */
+    static final String COMPARES = "compares";
 
     private final Host host;
     private final Lane threads = Background.shared().lane("offline-move", Lane.UNLIMITED);
@@ -171,11 +177,5 @@ public final class OfflineMoves {
         } catch (IOException | RuntimeException e) {
             return Optional.empty();
         }
-    }
-
-    /** Returns the memory that a page stream requires, although this one carries only blocks. */
-    static PageRange noMemory(SessionResources resources) {
-        return new PageRange(
-                resources.add(MappedMemory.anonymous(MappedMemory.PAGE_SIZE)).address(), 1);
     }
 }

@@ -1,19 +1,23 @@
 package dev.stardust.migration.offline;
 
-import dev.stardust.chunk.chunk.Blake3;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamSession;
+import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Terms;
-import dev.stardust.migration.page.CompressingSink;
-import dev.stardust.migration.page.PageCompression;
+import dev.stardust.migration.disk.BlockFrames;
+import dev.stardust.migration.disk.BlockSender;
+import dev.stardust.migration.disk.TargetBlocks;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.migration.stream.StreamWriter;
@@ -25,13 +29,14 @@ import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** The source of an offline move. It stops the VMs that must restart, sends their data, and renews the reservation. */
@@ -46,7 +51,8 @@ final class OutgoingMove extends MoveSide {
     private final Set<String> restarts;
     private final Terms terms;
     private final String targetName;
-    private final AtomicLong sentBlocks = new AtomicLong();
+
+    private volatile LongSupplier doneBlocks = () -> 0;
     private volatile long totalBlocks;
     private volatile long sendStartNs;
     private volatile List<RoundStats> rounds = List.of();
@@ -70,15 +76,19 @@ final class OutgoingMove extends MoveSide {
         }
         List<VmRecord> records = hold.takeOutgoing(restarts, targetName);
         timers.every(0, RetryPolicy.STEADY.delayMs(), "showing the progress of a move", this::describe);
-        List<MovedData.Part> parts = host.data().list(move.vms().keySet(), move.volumes());
+        parts = host.data().list(move.vms().keySet(), move.volumes());
         checkCancelled();
-        StreamSession session = offer(new OfflineMoves.Offer(records, parts));
-        StreamWriter link = new StreamWriter(
-                resources.add(resources.add(host.streams().get()).openSender(session)));
+        StreamTransport transport = resources.add(host.streams().get());
+        StreamReceiver replies = resources.add(transport.openReceiver());
+        String session = offer(new OfflineMoves.Offer(records, parts, replies.session(), terms.mibPerSecond()));
+        StreamWriter link =
+                new StreamWriter(resources.add(transport.openSender(Json.read(session, StreamSession.class))));
         var unused = cancelled.thenRun(link::cancel);
         link.pace(terms.mibPerSecond());
         link.awaitTarget();
-        send(parts, link, resources);
+        boolean compares =
+                Json.read(session, JsonNode.class).path(OfflineMoves.COMPARES).asBoolean();
+        send(link, compares ? new TargetBlocks(replies, link) : TargetBlocks.EMPTY, resources);
         awaitTarget();
     }
 
@@ -87,7 +97,7 @@ final class OutgoingMove extends MoveSide {
         hold.describe("moving to " + targetName + (going == null ? "" : ", " + going.percent() + "%"));
     }
 
-    private StreamSession offer(OfflineMoves.Offer offer) throws IOException {
+    private String offer(OfflineMoves.Offer offer) throws IOException {
         String json = Json.write(offer);
         if (json.getBytes(StandardCharsets.UTF_8).length > MAX_OFFER_BYTES) {
             throw new IOException("the settings of the " + move.vms().size() + " VMs that share its volumes exceed "
@@ -98,40 +108,58 @@ final class OutgoingMove extends MoveSide {
         if (accepted.session() == null) {
             throw new IOException("host " + targetName + " refused the move: see its log");
         }
-        return Json.read(accepted.session(), StreamSession.class);
+        return accepted.session();
     }
 
-    /** Each part is one round of the page stream. An empty round ends it. */
-    private void send(List<MovedData.Part> parts, StreamWriter link, SessionResources resources) throws IOException {
-        CompressingSink frames = resources.add(new CompressingSink(
-                (frame, offset, length) -> link.send(length, (to, at) -> to.putBytes(at, frame, offset, length)),
-                StreamWriter.FRAME_BYTES));
-        PageEncoder encoder = resources.add(new PageEncoder(
-                OfflineMoves.noMemory(resources),
-                null,
-                Blake3::hashPages,
-                PageCompression.LINES,
-                StreamWriter.FRAME_BYTES,
-                frames));
+    /**
+     * Each part is one round of the page stream. An empty round ends it.
+     *
+     * @param target empty if the target's disks start with their original content
+     */
+    private void send(StreamWriter link, TargetBlocks target, SessionResources resources) throws IOException {
+        PageEncoder encoder = BlockFrames.encoder(BlockFrames.sink(link, resources), resources);
         sendStartNs = System.nanoTime();
         totalBlocks = parts.stream().mapToLong(MovedData.Part::blocks).sum();
+        long sentBlocks = 0;
         for (int i = 0; i < parts.size(); i++) {
-            host.data().read(parts.get(i), (block, address) -> {
-                encoder.block(0, block, address);
-                sentBlocks.incrementAndGet();
-            });
-            encoder.endRound(i + 1, false);
+            if (parts.get(i).type() == MovedData.Type.FILE) {
+                measure(parts.get(i), parts.get(i).blocks(), encoder);
+                host.data().readFile(parts.get(i), (block, address) -> encoder.block(0, block, address));
+            } else {
+                sendDisk(parts.get(i), encoder, target);
+            }
+            sentBlocks += encoder.endRound(i + 1, false).diskBlocks();
         }
         encoder.endRound(parts.size() + 1, true);
         link.finish();
-        rounds = List.of(new RoundStats(1, 0, 0, 0, 0, 0, 0, sentBlocks.get(), link.bytes(), sendMicros(), 0));
+        long bytes = link.bytes() + target.bytes();
+        rounds = List.of(new RoundStats(1, 0, 0, 0, 0, 0, 0, sentBlocks, bytes, sendMicros(), 0));
+    }
+
+    private void sendDisk(MovedData.Part part, PageEncoder encoder, TargetBlocks target) throws IOException {
+        try (MachineDisk disk = host.data().openDisk(part)) {
+            boolean seeded = target != TargetBlocks.EMPTY;
+            BitSet blocks = disk.transfer().blocksBeyond(seeded ? part.chunks() : null);
+            measure(part, blocks.cardinality(), encoder);
+            new BlockSender(disk.transfer(), 0, encoder, seeded).send(blocks, target);
+        }
+    }
+
+    /** Counts the next blocks that the encoder takes as the whole part, whose other blocks are chunks. */
+    private void measure(MovedData.Part part, long blocks, PageEncoder encoder) {
+        long before = parts.subList(0, parts.indexOf(part)).stream()
+                .mapToLong(MovedData.Part::blocks)
+                .sum();
+        long taken = encoder.taken();
+        doneBlocks =
+                () -> before + Math.round((double) part.blocks() * (encoder.taken() - taken) / Math.max(1, blocks));
     }
 
     private long sendMicros() {
         return TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - sendStartNs);
     }
 
-    /** The target syncs its files, fetches the chunks that it lacks, and commits. */
+    /** The target syncs its files and commits. */
     private void awaitTarget() throws IOException {
         Retry silence = SILENT_TARGET.start();
         do {
@@ -139,6 +167,10 @@ final class OutgoingMove extends MoveSide {
             Optional<MigrationProgress> target = targetProgress();
             if (target.filter(MigrationProgress::ended).isPresent()) {
                 if (target.get().outcome().equals(Effect.Outcome.MOVED.name())) {
+                    long fetched = target.get().rounds().stream()
+                            .mapToLong(RoundStats::wireBytes)
+                            .sum();
+                    rounds = List.of(rounds.get(0).plusBytes(fetched));
                     return;
                 }
                 cancelled.complete("");
@@ -190,7 +222,7 @@ final class OutgoingMove extends MoveSide {
 
     private RoundSoFar going() {
         long total = totalBlocks;
-        return total == 0 ? null : new RoundSoFar(1, Math.min(total, sentBlocks.get()), total, sendMicros());
+        return total == 0 ? null : new RoundSoFar(1, Math.min(total, doneBlocks.getAsLong()), total, sendMicros());
     }
 
     @Override

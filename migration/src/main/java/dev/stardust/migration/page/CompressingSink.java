@@ -68,6 +68,16 @@ public final class CompressingSink implements FrameSink, AutoCloseable {
         }
     }
 
+    /** Sends all buffered frames. */
+    public void flush() {
+        sendUntil(0);
+    }
+
+    /** Counts a wait for the receiver's next request as time that the link has taken. */
+    public void waitedForLink(long ns) {
+        policy.waited(ns);
+    }
+
     private void submit(DirectBuffer buffer, int offset, int length) {
         FrameCompressor frame = free.isEmpty() ? new FrameCompressor(maxFrameBytes) : free.remove();
         frame.load(buffer, offset, length);

@@ -83,6 +83,11 @@ final class CompressionPolicy {
         }
     }
 
+    /** Records a wait for the link between two frames. */
+    void waited(long ns) {
+        blockedNs += ns;
+    }
+
     /** Drops the current interval, because the sender is about to wait for something else. */
     void idle() {
         wantsSample = false; // The next frame may belong to the last round, in which the guest is paused.

@@ -6,6 +6,8 @@ import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_DATA;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_HOLE;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_REVERT;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_SAME_AS;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
@@ -51,7 +53,7 @@ public final class PageApplier implements AutoCloseable {
             BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
     private final long unpackedAddress = BufferUtil.address(unpacked);
     private final ZstdDecompressCtx zstd = new ZstdDecompressCtx();
-    private final long[] received = new long[KIND_BLOCK + 1];
+    private final long[] received = new long[KIND_HOLE + 1];
 
     private long sequence;
     private int file = -1;
@@ -158,6 +160,8 @@ public final class PageApplier implements AutoCloseable {
             int kind = frame.kind(i);
             received[kind == KIND_XOR ? KIND_DATA : kind] += run;
             switch (kind) {
+                case KIND_REVERT -> disks.revert(frame.disk(i), first, run);
+                case KIND_HOLE -> disks.hole(frame.disk(i), first, run);
                 case KIND_ZERO -> clear(first, run);
                 case KIND_BASE -> put(base.page(first), first, run);
                 case KIND_SAME_AS -> copy(frame.disk(i), (int) frame.source(i), first, run);
@@ -234,10 +238,10 @@ public final class PageApplier implements AutoCloseable {
             long first = frame.first(i);
             long run = frame.run(i);
             long source = frame.source(i);
-            if (kind < KIND_DATA || kind > KIND_XOR || run == 0 || !frame.reservedIsZero(i)) {
+            if (kind < KIND_DATA || kind > KIND_HOLE || run == 0 || !frame.reservedIsZero(i)) {
                 throw new PageFrameException("page frame entry " + i + " is empty or has unknown kind " + kind);
             }
-            if (kind == KIND_BLOCK) {
+            if (kind == KIND_BLOCK || kind == KIND_REVERT || kind == KIND_HOLE) {
                 int disk = frame.disk(i);
                 if (disk >= diskBlocks.length || first + run > diskBlocks[disk]) {
                     throw new PageFrameException(

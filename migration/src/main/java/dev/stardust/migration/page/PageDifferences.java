@@ -26,10 +26,18 @@ final class PageDifferences implements AutoCloseable {
     PageDifferences(TargetPages target, PageRange base, int guestPages) {
         this.target = target;
         this.base = base;
-        slots = Math.max(1, Math.min(MAX_SLOTS, guestPages / MEMORY_SHARE));
-        memory = MappedMemory.anonymous((slots + 2L) * Pages.SIZE + (long) slots * HASH_BYTES);
+        slots = slots(guestPages);
+        memory = MappedMemory.anonymous(memoryBytes(guestPages));
         scratch = memory.address() + (long) slots * Pages.SIZE;
         hashes = scratch + 2L * Pages.SIZE;
+    }
+
+    private static int slots(long guestPages) {
+        return (int) Math.max(1, Math.min(MAX_SLOTS, guestPages / MEMORY_SHARE));
+    }
+
+    static long memoryBytes(long guestPages) {
+        return (slots(guestPages) + 2L) * Pages.SIZE + (long) slots(guestPages) * HASH_BYTES;
     }
 
     private long cached(int number) {

@@ -5,6 +5,8 @@ import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_DATA;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_HOLE;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_REVERT;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_SAME_AS;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
@@ -164,8 +166,32 @@ public final class PageEncoder implements AutoCloseable {
         for (long number = dirty.nextSet(0); number >= 0; number = dirty.nextSet(number + 1)) {
             page((int) number);
         }
-        // Otherwise a page's entry from the next call could overtake the copy staged now.
+        endPages();
+    }
+
+    /** Must be called before a page is encoded again, whose entry could otherwise overtake the copy staged now. */
+    public void endPages() {
         decide();
+    }
+
+    /** Clears the bits of the pages that the target has. The guest must be paused. */
+    public void removeUnchanged(DirtyBitmap pages) {
+        decide();
+        for (long next = pages.nextSet(0); next >= 0; next = pages.nextSet(next + 1)) {
+            int number = (int) next;
+            long page = memory.page(number);
+            hasher.hash(page, 1, hashesAddress);
+            if (target.holds(number, hashesAddress)
+                    || (target.isZero(number) && Pages.isZero(page))
+                    || (base != null && target.isBase(number) && Pages.equal(page, base.page(number)))) {
+                pages.clear(number);
+            }
+        }
+    }
+
+    /** Returns an upper bound of the memory in which an encoder tracks a guest with this many pages. */
+    public static long memoryBytes(long pages) {
+        return TargetPages.memoryBytes(pages) + PageDifferences.memoryBytes(pages);
     }
 
     /** Adds pages that the target already has. From now on they are sent by reference. */
@@ -237,11 +263,17 @@ public final class PageEncoder implements AutoCloseable {
         return taken.get();
     }
 
+    /** Counts a page or a block as processed, without encoding it. */
+    public void skip() {
+        countTaken();
+    }
+
     private void countTaken() {
         taken.lazySet(taken.get() + 1);
     }
 
-    private void page(int number) {
+    /** Encodes one page. See {@link #endPages}. */
+    public void page(int number) {
         countTaken();
         scanned++;
         long copy = stagingAddress + (long) staged * Pages.SIZE;
@@ -289,6 +321,32 @@ public final class PageEncoder implements AutoCloseable {
         if (decided == slots || entriesRunOut()) {
             flush();
         }
+    }
+
+    /** Encodes blocks of zeros. Only for a target that starts the disk from the source's chunks. */
+    public void hole(int disk, long first, int count) {
+        decide();
+        frame.putEntry(entries++, KIND_HOLE, disk, (int) first, count, 0);
+        lastKind = KIND_HOLE;
+        taken.lazySet(taken.get() + count);
+        if (entriesRunOut()) {
+            flush();
+        }
+    }
+
+    /** Tells the target to drop its own version of a block. Only for a target that has sent the block's hash. */
+    public void revert(int disk, long block) {
+        decide();
+        entry(KIND_REVERT, disk, (int) block, 0);
+        if (entriesRunOut()) {
+            flush();
+        }
+    }
+
+    /** Sends the buffered blocks without ending the round. */
+    public void flushBlocks() {
+        decide();
+        flush();
     }
 
     /** Sends the paused machine's device state. */

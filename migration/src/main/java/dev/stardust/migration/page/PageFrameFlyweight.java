@@ -78,6 +78,12 @@ final class PageFrameFlyweight {
     static final int KIND_BLOCK = 5;
     static final int KIND_XOR = 6;
 
+    /** The blocks of a disk are as in its chunks. */
+    static final int KIND_REVERT = 7;
+
+    /** The blocks of a disk are zero. */
+    static final int KIND_HOLE = 8;
+
     static final int ROUND_END_LENGTH = 56;
     static final int STATE_PREFIX_LENGTH = 8;
 

@@ -11,4 +11,14 @@ public interface PageStreamTarget {
      * @param address the native address of the data, valid only during the call
      */
     void block(int disk, long block, long address);
+
+    /** Makes blocks of a disk zero. Internal: not part of the supported API. */
+    default void hole(int disk, long first, long count) {
+        throw new PageFrameException("the source sent a hole of disk " + disk + ", which the target does not accept");
+    }
+
+    /** Makes blocks of a disk read as in its chunks, by the end of the round. Internal: not part of the supported API. */
+    default void revert(int disk, long first, long count) {
+        throw new PageFrameException("the source reverted blocks of disk " + disk + ", which the target did not offer");
+    }
 }

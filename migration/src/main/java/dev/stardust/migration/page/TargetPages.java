@@ -44,6 +44,11 @@ final class TargetPages implements AutoCloseable {
         base = hasBase ? AS_STARTED : CLEARED;
     }
 
+    /** Each page has a hash, a state, and at most two places in {@link #byHash}. */
+    static long memoryBytes(long pages) {
+        return pages * (HASH_BYTES + 1 + 2 * Integer.BYTES);
+    }
+
     boolean isZero(int number) {
         return state(number) == zero;
     }

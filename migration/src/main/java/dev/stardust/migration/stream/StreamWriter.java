@@ -33,12 +33,19 @@ public final class StreamWriter {
     private final IdleStrategy idle = StreamIdle.alert();
     private volatile boolean cancelled;
 
+    private boolean limitsStalls = true;
     private long bytesPerSecond;
     private long nextNs;
     private boolean urgent;
 
     public StreamWriter(StreamSender sender) {
         this.sender = sender;
+    }
+
+    /** Lets {@link #send} wait until the stream breaks or is cancelled. */
+    public StreamWriter withoutStallLimit() {
+        limitsStalls = false;
+        return this;
     }
 
     public void cancel() {
@@ -136,7 +143,7 @@ public final class StreamWriter {
         checkCancelled();
         while (!sender.offer(bytes, payload)) {
             pause(
-                    deadlineNs,
+                    limitsStalls ? deadlineNs : System.nanoTime() + 1_000_000_000,
                     Reason.TIMEOUT,
                     () -> "the target accepted no data on " + sender.session() + " for " + STALL_MS + " ms");
         }
@@ -148,6 +155,14 @@ public final class StreamWriter {
             throw new StreamException(reason, message.get());
         }
         idle.idle();
+    }
+
+    /** Fails if the transfer was cancelled, or the target has gone. For a writer that waits for something else. */
+    public void requireAlive() {
+        checkCancelled();
+        if (!sender.isConnected()) {
+            throw new StreamException(Reason.PEER_GONE, "the target of " + sender.session() + " went away");
+        }
     }
 
     private void checkCancelled() {

@@ -1,14 +1,18 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.stream.FrameHandler;
+import dev.stardust.cluster.stream.StreamSession;
+import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.platform.SerialLogTimes;
+import dev.stardust.migration.disk.BlockReceiver;
 import dev.stardust.migration.page.PageApplier;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageRange;
@@ -21,8 +25,10 @@ import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.agrona.DirectBuffer;
 
 /**
@@ -37,7 +43,14 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final PageApplier applier;
     private final TargetLog log;
     private final TargetLog logTimes;
-    private final MachineDisk[] volumes;
+    private final BlockReceiver disks;
+    private final TargetHashes hashes;
+    private final StreamTransport transport;
+    private final Path directory;
+
+    /** Null unless the migration uses post-copy. */
+    private final DeferredPages deferred;
+
     private final List<MemoryTransfer> blocks;
     private final List<Sync> files = new ArrayList<>();
     private final Lane syncer;
@@ -55,29 +68,28 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         void run() throws IOException;
     }
 
-    IncomingGuest(HostedMachine vm, LocalMachine machine, MigrationOps.ReceiveStart asked) throws IOException {
+    IncomingGuest(HostedMachine vm, LocalMachine machine, MigrationOps.ReceiveStart asked, StreamTransport transport)
+            throws IOException {
         this.machine = machine;
+        this.transport = transport;
+        directory = vm.spec().folder();
         blocks = vm.blocks();
         blocks.forEach(block -> files.add(block::sync));
-        volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);
-        long[] diskBlocks = new long[volumes.length];
-        for (int i = 0; i < volumes.length; i++) {
-            MachineDisk volume = volumes[i];
-            if (volume != null) {
-                diskBlocks[i] = (volume.sizeBytes() + DeltaVolume.BLOCK_BYTES - 1) / DeltaVolume.BLOCK_BYTES;
-                files.add(volume::flush);
-            }
-        }
+        MachineDisk[] volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);
+        Stream.of(volumes).filter(Objects::nonNull).forEach(volume -> files.add(volume::flush));
+        disks = new BlockReceiver(volumes);
+        hashes = resources.add(new TargetHashes(volumes));
         try {
             log = resources.add(new TargetLog(Path.of(vm.spec().serialLog())));
             files.add(log::sync);
             logTimes = resources.add(
                     new TargetLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
             PageRange memory = PageRange.of(machine.memoryToFill());
-            BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
-            applier = resources.add(new PageApplier(memory, base.range(), diskBlocks, this::writeBlock));
-            applier.writesTo(machine.memory().file());
-            applier.tells(machine::filled);
+            boolean postCopy = vm.spec().wakes();
+            BaseMemory base = resources.add(
+                    BaseMemory.map(postCopy ? vm.formerBase() : vm.spec().base(), memory));
+            deferred = postCopy ? new DeferredPages(memory.pages()) : null;
+            applier = postCopy ? applierOfFile(vm.spec().base(), memory.pages(), base) : applierOfMachine(memory, base);
             for (String file : asked.known()) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
             }
@@ -92,6 +104,32 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         }
         syncer = Background.shared().lane("sync-" + vm.name(), files.size());
         resources.add(this::endSyncs);
+    }
+
+    private PageApplier applierOfMachine(PageRange memory, BaseMemory base) {
+        PageApplier pages = resources.add(new PageApplier(memory, base.range(), disks.sizes(), disks));
+        pages.writesTo(machine.memory().file());
+        pages.tells(machine::filled);
+        return pages;
+    }
+
+    /** The machine maps this file lazily, so any access to its RAM would block until the pause. */
+    private PageApplier applierOfFile(String file, int pageCount, BaseMemory base) throws IOException {
+        NativeFile memory = resources.add(NativeFile.openWrite(Path.of(file)));
+        if (memory.size() != (long) pageCount * MappedMemory.PAGE_SIZE) {
+            throw new IOException(file + " does not have the size of the VM's memory");
+        }
+        PageRange mapped = new PageRange(resources.add(memory.map(true)).address(), pageCount);
+        int fd = Libc.open(file, OpenFlags.READ_WRITE);
+        resources.add(() -> Libc.C.close(fd));
+        PageApplier pages = resources.add(new PageApplier(mapped, base.range(), disks.sizes(), disks));
+        pages.writesTo(fd);
+        return pages;
+    }
+
+    /** Returns the disks that already have blocks, which the source must compare. */
+    List<Integer> hashedDisks() {
+        return hashes.disks();
     }
 
     @Override
@@ -109,6 +147,14 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                 case StreamKind.LOG_TIMES_RESET -> logTimes.reset();
                 case StreamKind.LOG_RESET -> log.reset();
                 case StreamKind.BLOCK -> receiveBlock(buffer, offset, length);
+                case StreamKind.REPLY_TO ->
+                    hashes.start(
+                            transport,
+                            SessionJson.read(
+                                    buffer.getStringWithoutLengthUtf8(
+                                            offset + StreamKind.KIND_LENGTH, length - StreamKind.KIND_LENGTH),
+                                    StreamSession.class));
+                case StreamKind.DEFERRED -> defer(buffer, offset, length);
                 case StreamKind.HAND_OVER -> handedOver = true;
                 case StreamKind.AS_LEFT -> startFromCachedMemory();
                 default -> throw new PageFrameException("received a frame of unknown kind " + kind);
@@ -130,10 +176,27 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         applier.writesTo(-1);
     }
 
-    private void pages(DirectBuffer buffer, int offset, int length) {
+    private void defer(DirectBuffer buffer, int offset, int length) {
+        if (deferred == null || length < StreamKind.LOG_HEADER_LENGTH) {
+            throw new PageFrameException("the source has deferred pages, although the target does not use post-copy");
+        }
+        deferred.add(
+                buffer.getLong(offset + StreamKind.KIND_LENGTH, ByteOrder.LITTLE_ENDIAN),
+                buffer,
+                offset + StreamKind.LOG_HEADER_LENGTH,
+                length - StreamKind.LOG_HEADER_LENGTH);
+    }
+
+    private void pages(DirectBuffer buffer, int offset, int length) throws IOException {
+        if (hashes.isPending()) {
+            throw new PageFrameException("the source does not compare the disk blocks that the target already has");
+        }
         cachedMemoryFd = -1;
         int rounds = applier.rounds();
         applier.apply(buffer, offset, length);
+        if (applier.rounds() > rounds) {
+            disks.endRound();
+        }
         if (applier.rounds() > rounds && !applier.isComplete()) {
             machine.expectState();
             // Sync during the next round, so that little is left to sync while the guest is paused.
@@ -164,21 +227,16 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         blocks.get((int) number).receive(buffer, offset + StreamKind.LOG_HEADER_LENGTH, bytes);
     }
 
-    private void writeBlock(int disk, long block, long address) {
-        try {
-            volumes[disk].writeBlock(block, address);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
-    /** Throws when the stream has ended before its last round. */
-    void requireComplete() {
+    /** Makes the memory accessible. Throws when the stream has ended before its last round. */
+    void complete() throws IOException {
         if (!applier.isComplete()) {
             throw new PageFrameException("the stream ended after " + applier.rounds() + " rounds, before the last one");
         }
         if (!blocks.stream().allMatch(MemoryTransfer::isReceived)) {
             throw new PageFrameException("the stream ended before the persistent memory was complete");
+        }
+        if (deferred != null) {
+            deferred.publish(directory);
         }
     }
 

@@ -13,6 +13,7 @@ final class MachineMigration {
     private final SharedTransports transports;
     private SendSession sending;
     private ReceiveSession receiving;
+    private PageServer serving;
     private boolean ended;
 
     /** The result of the last sending session. */
@@ -28,7 +29,7 @@ final class MachineMigration {
         if (sending != null && sending.session().equals(session)) {
             return sending.started();
         }
-        CompletableFuture<?> before = stopSending();
+        CompletableFuture<?> before = sending == null ? sent : stopSending();
         sending = new SendSession(
                 vm, session, SessionJson.read(session, StreamSession.class), transports, Path.of(aeronFolder));
         sending.start(before);
@@ -44,10 +45,32 @@ final class MachineMigration {
 
     synchronized CompletableFuture<Handover> stopSending() {
         if (sending != null) {
-            sent = sending.stop();
+            sent = sent.thenCombine(sending.stop(), (earlier, handover) -> handover);
             sending = null;
         }
+        stopServing();
         return sent;
+    }
+
+    private void stopServing() {
+        if (serving != null) {
+            sent = sent.thenCombine(serving.stop(), (handover, stopped) -> handover);
+            serving = null;
+        }
+    }
+
+    synchronized CompletableFuture<Void> servePages(MigrationOps.ServePages asked) {
+        requireAlive();
+        if (serving == null || !serving.session().equals(asked.session())) {
+            stopServing();
+            serving = new PageServer(vm, transports, asked);
+        }
+        return CompletableFuture.completedFuture(null);
+    }
+
+    synchronized CompletableFuture<Void> markFree(byte[] runs) {
+        SendSession session = sender();
+        return session.started().thenRun(() -> session.markFree(runs));
     }
 
     synchronized CompletableFuture<Handover> stopReceiving() {

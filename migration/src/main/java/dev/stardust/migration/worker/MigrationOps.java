@@ -6,6 +6,7 @@ import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.page.KeyedHasher;
@@ -58,6 +59,18 @@ public final class MigrationOps {
     /** Source: takes {@link Known}, the pages that the following rounds need not send. */
     public static final String SEND_KNOWN = "migration.send.known";
 
+    /** Source: takes no arguments, and returns the chunks of the writable disks by position. */
+    public static final String SEND_DISKS = "migration.send.disks";
+
+    /** Source: takes {@link Free}, and returns immediately. The first round skips those pages from then on. */
+    public static final String SEND_FREE = "migration.send.free";
+
+    /** Source: takes {@link ServePages}, and answers the target's requests until the next call or {@link #SEND_STOP}. */
+    public static final String SEND_PAGES = "migration.send.pages";
+
+    /** Target: takes {@link Base}, before {@link #RECEIVE_START} of a post-copy migration. */
+    public static final String RECEIVE_BASE = "migration.receive.base";
+
     /**
      * Source: takes no arguments, stops the session if there is one, and returns its {@link Handover}. Does not resume
      * the guest.
@@ -93,6 +106,14 @@ public final class MigrationOps {
 
     /** A session field: the target's worker accepts a page as its difference to the page that it has. */
     static final String DIFFERENCES = "differences";
+
+    /** A session field that the target's worker sets: see {@link SessionFields}. */
+    static final String HASHED_DISKS = "hashedDisks";
+
+    // Session fields that the nodes add: see SessionFields.
+    public static final String DISK_CHUNKS = "diskChunks";
+    public static final String REPLY_ENDPOINT = "replyEndpoint";
+    public static final String POST_COPY_PAGES = "postCopyPages";
 
     /** A capability probe that does nothing. Workers that cannot encrypt a stream reject it. */
     public static final String SEALS = "migration.seals";
@@ -176,6 +197,23 @@ public final class MigrationOps {
         }
     }
 
+    /** The arguments of {@link #SEND_FREE}: the guest's list of its free pages. */
+    @RunsIn(BOTH)
+    public record Free(byte[] runs) {}
+
+    /**
+     * The arguments of {@link #SEND_PAGES}.
+     *
+     * @param endpoint this host's UDP {@code HOST:PORT}, which the target sends its requests to
+     * @param session the target's stream for the pages
+     */
+    @RunsIn(BOTH)
+    public record ServePages(String aeronFolder, String endpoint, String session, int mibPerSecond) {}
+
+    /** The arguments of {@link #RECEIVE_BASE}: the saved memory of which the machine's file is a copy, or null. */
+    @RunsIn(BOTH)
+    public record Base(String file) {}
+
     /** The arguments of {@link #SEND_PACE}. */
     @RunsIn(BOTH)
     public record Pace(int mibPerSecond) {}
@@ -230,6 +268,15 @@ public final class MigrationOps {
                     given(known.index());
                     return with(vm, m -> m.sender().useKnownPages(known));
                 },
+                SEND_DISKS,
+                (args, vm, events) -> CompletableFuture.supplyAsync(
+                        () -> WorkerCodec.toTree(SourceDisks.chunksOf(vm.disks())),
+                        Background.shared().executor("send-" + vm.name())),
+                SEND_FREE,
+                (args, vm, events) ->
+                        with(vm, m -> m.markFree(fromTree(args, Free.class).runs())),
+                SEND_PAGES,
+                (args, vm, events) -> with(vm, m -> m.servePages(fromTree(args, ServePages.class))),
                 SEND_FINAL,
                 (args, vm, events) ->
                         with(vm, m -> m.sender().finish(() -> events.emit(PAUSED_EVENT, new Paused(vm.name())))),
@@ -241,6 +288,11 @@ public final class MigrationOps {
         return Map.of(
                 RECEIVE_STOP,
                 (args, vm, events) -> with(vm, MachineMigration::stopReceiving),
+                RECEIVE_BASE,
+                (args, vm, events) -> {
+                    vm.setFormerBase(fromTree(args, Base.class).file());
+                    return CompletableFuture.completedStage(WorkerCodec.emptyBody());
+                },
                 RECEIVE_SETTLE,
                 (args, vm, events) -> with(vm, MachineMigration::settle),
                 RECEIVE_START,

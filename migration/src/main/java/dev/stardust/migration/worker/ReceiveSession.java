@@ -119,12 +119,13 @@ final class ReceiveSession {
 
     private void hold(SessionResources resources) {
         try {
-            IncomingGuest guest = resources.add(new IncomingGuest(vm, machine, asked));
             StreamTransport transport = resources
                     .add(transports.lease(Path.of(asked.aeronFolder()), asked.endpoint()))
                     .transport();
+            IncomingGuest guest = resources.add(new IncomingGuest(vm, machine, asked, transport));
             receiver = resources.add(transport.sealing(asked.sealed()).openReceiver());
             ObjectNode session = SessionJson.tree(receiver.session());
+            guest.hashedDisks().forEach(session.putArray(MigrationOps.HASHED_DISKS)::add);
             opened.complete(new MigrationOps.Opened(session.put(MigrationOps.LOG_TIMES, true)
                     .put(MigrationOps.DIFFERENCES, true)
                     .toString()));
@@ -165,7 +166,7 @@ final class ReceiveSession {
         held.completeExceptionally(told);
     }
 
-    private void receive(IncomingGuest guest) {
+    private void receive(IncomingGuest guest) throws IOException {
         IdleStrategy idle = StreamIdle.alert();
         while (!receiver.ended()) {
             if (stopped) {
@@ -173,6 +174,6 @@ final class ReceiveSession {
             }
             idle.idle(receiver.poll(guest, FRAGMENTS_PER_POLL));
         }
-        guest.requireComplete();
+        guest.complete();
     }
 }

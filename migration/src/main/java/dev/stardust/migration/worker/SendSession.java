@@ -1,9 +1,9 @@
 package dev.stardust.migration.worker;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -16,6 +16,7 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Slowing;
+import dev.stardust.migration.disk.TargetBlocks;
 import dev.stardust.migration.page.CompressingSink;
 import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.migration.page.KnownPages;
@@ -62,7 +63,7 @@ final class SendSession {
     private final StreamSession stream;
     private final SharedTransports transports;
     private final Path aeronFolder;
-    private final boolean takesOver;
+    private final SessionFields target;
     private final List<BlockBackend> replicated;
     private final Lane lane;
 
@@ -78,8 +79,9 @@ final class SendSession {
 
     private boolean handedOver;
 
-    /** The pages that still have to be sent. */
-    private DirtyBitmap pending;
+    private volatile SourceMemory pages;
+
+    private TargetBlocks targetBlocks = TargetBlocks.EMPTY;
 
     private StreamOut out;
 
@@ -103,15 +105,11 @@ final class SendSession {
         this.stream = stream;
         this.transports = transports;
         this.aeronFolder = aeronFolder;
-        this.takesOver = targetOffers(MigrationOps.TAKES_OVER);
+        this.target = SessionJson.read(session, SessionFields.class);
         this.replicated = vm.disks().stream()
                 .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
                 .toList();
         this.lane = Background.shared().lane("send-" + vm.name());
-    }
-
-    private boolean targetOffers(String field) {
-        return SessionJson.read(session, JsonNode.class).path(field).asBoolean();
     }
 
     /** Returns the session text that this session was started with. */
@@ -168,7 +166,7 @@ final class SendSession {
             try {
                 KnownPages known = resources.add(KnownPages.open(Path.of(told.index())));
                 PageHasher hasher = told.key() == null ? Blake3::hashPages : new KeyedHasher(told.key());
-                if (inPlace && encoder.targetBeginsAs(known, hasher, pending)) {
+                if (inPlace && encoder.targetBeginsAs(known, hasher, pages.unsent())) {
                     out.startFromCachedMemory();
                 } else {
                     encoder.targetKnows(known, hasher);
@@ -182,6 +180,11 @@ final class SendSession {
             return null;
         });
         return informed;
+    }
+
+    /** See {@link SourceMemory#markFree}. The session must have started. */
+    void markFree(byte[] runs) {
+        pages.markFree(runs);
     }
 
     /** Sends the final round. Runs {@code paused} as soon as the guest is paused. */
@@ -259,15 +262,15 @@ final class SendSession {
         CompressingSink frames = resources.add(new CompressingSink(out, StreamWriter.FRAME_BYTES));
         encoder = resources.add(new PageEncoder(
                 memory, base.range(), KeyedHasher.random(), PageCompression.LINES, StreamWriter.FRAME_BYTES, frames));
-        if (targetOffers(MigrationOps.DIFFERENCES)) {
+        if (target.differences()) {
             encoder.sendDifferences(frames::isCompressing);
         }
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
-        if (targetOffers(MigrationOps.LOG_TIMES)) {
+        if (target.logTimes()) {
             logTimes = resources.add(
                     new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
         }
-        pending = new DirtyBitmap(memory.pages());
+        DirtyBitmap pending = new DirtyBitmap(memory.pages());
         resources.add(vm.claimDirtyLog());
         machine.memory().addTouched(pending);
         if (vm.spec().wakes()) {
@@ -278,8 +281,18 @@ final class SendSession {
             BaseMemory.addData(formerBase, pending);
         }
         encoder.untouched(Math.max(0, pending.pages() - unusedHeadroomPages() - pending.cardinality()));
-        disks = resources.add(new SourceDisks(vm.disks()));
+        pages = new SourceMemory(machine, encoder, pending, target.postCopyPages());
+        disks = resources.add(new SourceDisks(vm.disks(), target.diskChunks()));
         link.awaitTarget();
+        if (!target.hashedDisks().isEmpty()) {
+            StreamTransport replies = resources
+                    .add(transports.lease(aeronFolder, target.replyEndpoint()))
+                    .transport();
+            StreamReceiver hashes =
+                    resources.add(replies.sealing(stream.secret() != null).openReceiver());
+            targetBlocks = new TargetBlocks(hashes, link);
+            out.replyTo(hashes.session());
+        }
         for (MemoryTransfer block : vm.blocks()) {
             blocks.add(resources.add(block.send(out.block(blocks.size()))));
         }
@@ -299,7 +312,7 @@ final class SendSession {
 
     private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
-        long bytesBefore = link.bytes();
+        long bytesBefore = bytes();
         sendPending(number, slowing, false);
         RoundCounts counts = encoder.endRound(number, false);
         // Wait for the target to catch up, so that its work does not add to the downtime. A few bytes can refer to GiB
@@ -309,8 +322,7 @@ final class SendSession {
                 || System.nanoTime() - beganNs > LIVENESS_CHECK_NS) {
             link.awaitTaken();
         }
-        machine.collectDirty(pending);
-        long dirty = pending.cardinality()
+        long dirty = pages.collect()
                 + disks.collect()
                 + blocks.stream().mapToLong(MemoryTransfer.Sender::dirtyPages).sum();
         return stats(number, counts, bytesBefore, beganNs, dirty);
@@ -318,7 +330,7 @@ final class SendSession {
 
     private RoundStats sendFinalRound(int number, Runnable paused) throws IOException {
         long beganNs = System.nanoTime();
-        long bytesBefore = link.bytes();
+        long bytesBefore = bytes();
         link.hurry(!replicated.isEmpty());
         // Save the state first: that completes pending device and vCPU operations, which may write to memory and the
         // log.
@@ -328,9 +340,12 @@ final class SendSession {
             volume.flush();
         }
         sendPending(number, null, true);
+        if (pages.isPostCopy()) {
+            DeferredPages.send(pages.deferRest(), out);
+        }
         encoder.state(state);
         // Volume replicas follow the cluster state, so a guest with a replicated volume must wait for the commit.
-        if (takesOver && replicated.isEmpty()) {
+        if (target.takesOver() && replicated.isEmpty()) {
             out.handOver();
             handedOver = true;
         }
@@ -340,20 +355,33 @@ final class SendSession {
     }
 
     private void sendWrittenPages() {
-        machine.collectDirty(pending);
-        encoder.pages(pending);
-        pending.clear();
+        pages.collect();
+        pages.sendDirty();
+    }
+
+    /** The disks go first, so that the guest has less time to change the pages that were sent. */
+    private void sendFirstRound() throws IOException {
+        meter = new RoundMeter(1, pages.unsent().cardinality() + disks.collect(), encoder::taken);
+        disks.send(encoder, target.hashedDisks(), targetBlocks);
+        pages.sendFirstRound();
+        encoder.endPages();
+    }
+
+    private long bytes() {
+        return link.bytes() + targetBlocks.bytes();
     }
 
     /** @param slowing the throttling; null for none */
     private void sendPending(int round, Slowing slowing, boolean last) throws IOException {
-        machine.collectDirty(pending);
-        meter = new RoundMeter(round, pending.cardinality() + disks.collect(), encoder::taken);
+        if (round == 1) {
+            sendFirstRound();
+        } else {
+            meter = new RoundMeter(round, pages.collect() + disks.collect(), encoder::taken);
+        }
         // Throttle only after collecting writes, because a paused guest may report all pages as dirty.
         GuestThrottle brake = slowing == null ? null : new GuestThrottle(machine, slowing);
         try (brake) {
-            encoder.pages(pending);
-            pending.clear();
+            pages.sendDirty();
             disks.send(encoder);
             for (MemoryTransfer.Sender block : blocks) {
                 if (last) {
@@ -379,7 +407,7 @@ final class SendSession {
                 counts.samePages(),
                 counts.unchangedPages(),
                 counts.diskBlocks(),
-                link.bytes() - bytesBefore,
+                bytes() - bytesBefore,
                 TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs),
                 dirty);
     }

@@ -1,36 +1,41 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskChunks;
 import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.hypervisor.libc.MappedMemory;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.migration.disk.BlockSender;
+import dev.stardust.migration.disk.TargetBlocks;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
- * Tracks the disk blocks that a migration must send: first all blocks that the VM ever wrote, then those written since
- * the previous round.
+ * Tracks the disk blocks that a migration must send: first those that the target does not have, then those written
+ * since the previous round.
  */
 final class SourceDisks implements AutoCloseable {
     private final List<Disk> disks = new ArrayList<>();
-    private final MappedMemory block = MappedMemory.anonymous(DeltaVolume.BLOCK_BYTES);
 
     /** Each bit of {@code pending} is one 4 KiB block. */
-    private record Disk(int number, MachineDisk volume, DirtyBitmap pending) {}
+    private record Disk(int number, MachineDisk volume, BitSet pending, boolean sendsHoles) {}
 
-    /** Starts tracking writes. All blocks written earlier are pending. */
-    SourceDisks(List<BlockBackend> backends) {
+    /**
+     * Starts tracking writes.
+     *
+     * @param onTarget the chunks that the target's disks start from, by number; any other disk starts as its original
+     */
+    SourceDisks(List<BlockBackend> backends, Map<Integer, DiskChunks> onTarget) {
         for (int i = 0; i < backends.size(); i++) {
             MachineDisk volume = writable(backends.get(i));
             if (volume != null) {
-                DirtyBitmap pending = DirtyBitmap.forBytes(volume.sizeBytes());
-                disks.add(new Disk(i, volume, pending));
                 volume.startTracking();
-                volume.forEachWritten(pending::set);
+                disks.add(
+                        new Disk(i, volume, volume.transfer().blocksBeyond(onTarget.get(i)), onTarget.containsKey(i)));
             }
         }
     }
@@ -42,11 +47,23 @@ final class SourceDisks implements AutoCloseable {
                 : null;
     }
 
+    /** Returns the chunks of the writable disks, by number. */
+    static Map<Integer, DiskChunks> chunksOf(List<BlockBackend> backends) {
+        Map<Integer, DiskChunks> chunks = new TreeMap<>();
+        for (int i = 0; i < backends.size(); i++) {
+            MachineDisk volume = writable(backends.get(i));
+            if (volume != null) {
+                chunks.put(i, volume.transfer().chunks());
+            }
+        }
+        return chunks;
+    }
+
     /** Adds the blocks written since the last call, and returns the total number of pending blocks. */
     long collect() {
         long blocks = 0;
         for (Disk disk : disks) {
-            disk.volume.drainDirty(disk.pending::set);
+            disk.volume.drainDirty(block -> disk.pending.set(Math.toIntExact(block)));
             blocks += disk.pending.cardinality();
         }
         return blocks;
@@ -54,10 +71,16 @@ final class SourceDisks implements AutoCloseable {
 
     /** Sends the pending blocks. A block that is written in the meantime becomes dirty again. */
     void send(PageEncoder encoder) throws IOException {
+        send(encoder, List.of(), TargetBlocks.EMPTY);
+    }
+
+    /** Like {@link #send(PageEncoder)}, but first compares the disks for which the target sends hashes. */
+    void send(PageEncoder encoder, List<Integer> hashed, TargetBlocks target) throws IOException {
         for (Disk disk : disks) {
-            for (long b = disk.pending.nextSet(0); b >= 0; b = disk.pending.nextSet(b + 1)) {
-                disk.volume.awaitBlock(b, block.address());
-                encoder.block(disk.number, b, block.address());
+            boolean compares = hashed.contains(disk.number);
+            if (compares || !disk.pending.isEmpty()) {
+                new BlockSender(disk.volume.transfer(), disk.number, encoder, disk.sendsHoles)
+                        .send(disk.pending, compares ? target : TargetBlocks.EMPTY);
             }
             disk.pending.clear();
         }
@@ -65,9 +88,6 @@ final class SourceDisks implements AutoCloseable {
 
     @Override
     public void close() {
-        for (Disk disk : disks) {
-            disk.volume.stopTracking();
-        }
-        block.close();
+        disks.forEach(disk -> disk.volume.stopTracking());
     }
 }

@@ -32,6 +32,12 @@ final class StreamKind {
     /** The 64-bit number of an added memory block follows, then the next bytes of that block's transfer. */
     static final byte BLOCK = 7;
 
+    /** The session of the stream on which the source expects the hashes of the target's disk blocks follows, as JSON. */
+    static final byte REPLY_TO = 8;
+
+    /** A 64-bit offset follows, then that part of the bitmap of {@link DeferredPages}. */
+    static final byte DEFERRED = 9;
+
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;
 
@@ -43,7 +49,7 @@ final class StreamKind {
     /** Writes a frame's header and returns its length. */
     static int putHeader(MutableDirectBuffer buffer, int at, byte kind, long argument) {
         buffer.putByte(at, kind);
-        if (kind != LOG && kind != LOG_TIMES && kind != BLOCK) {
+        if (kind != LOG && kind != LOG_TIMES && kind != BLOCK && kind != DEFERRED) {
             return KIND_LENGTH;
         }
         buffer.putLong(at + KIND_LENGTH, argument, LITTLE_ENDIAN);

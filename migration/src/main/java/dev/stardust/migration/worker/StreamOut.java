@@ -1,9 +1,11 @@
 package dev.stardust.migration.worker;
 
 import dev.stardust.cluster.stream.PayloadWriter;
+import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.migration.page.FrameSink;
 import dev.stardust.migration.stream.StreamWriter;
 import dev.stardust.vm.worker.MemoryTransfer;
+import java.nio.charset.StandardCharsets;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
@@ -75,6 +77,19 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     void startFromCachedMemory() {
         kind = StreamKind.AS_LEFT;
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
+    }
+
+    /** Asks the target for the hashes of its disk blocks. */
+    void replyTo(StreamSession session) {
+        byte[] json = SessionJson.tree(session).toString().getBytes(StandardCharsets.UTF_8);
+        kind = StreamKind.REPLY_TO;
+        send(StreamKind.KIND_LENGTH, new UnsafeBuffer(json), 0, json.length);
+    }
+
+    void deferred(long offset, DirectBuffer part, int bytes) {
+        kind = StreamKind.DEFERRED;
+        headerArgument = offset;
+        send(StreamKind.LOG_HEADER_LENGTH, part, 0, bytes);
     }
 
     /** Lets the target run the guest once the last round has ended. */

@@ -84,6 +84,12 @@ final class ConvergenceTest {
         assertTrue(patient.decide(rounds).reason().matches(".*even with the guest throttled.*Raise --max-downtime.*"));
     }
 
+    @Test
+    void aFirstRoundThatMostlyComparedBlocksDoesNotInflateTheEstimate() {
+        List<RoundStats> rounds = List.of(round(1, 100, 60_000_000, 30), round(2, 30, 3_000, 30));
+        assertEquals(3, convergence.decide(rounds).estimateMs());
+    }
+
     /**
      * Decides after rounds of 1,000 pages that take {@code microsPerPage} each and leave the given numbers of dirty
      * pages.

@@ -89,6 +89,33 @@ final class PageFrameTest {
                 frames.get(0));
     }
 
+    @Example
+    void goldenRevertAndHole() {
+        List<String> frames = new ArrayList<>();
+        FrameSink sink = (buffer, offset, length) -> {
+            byte[] frame = new byte[length];
+            buffer.getBytes(offset, frame);
+            frames.add(withoutChecksum(frame, "CRC"));
+        };
+        try (PageEncoder encoder = new PageEncoder(
+                new TestPages(1).range,
+                null,
+                Blake3::hashPages,
+                PageCompression.LINES,
+                PageEncoder.MAX_FRAME_BYTES,
+                sink)) {
+            encoder.revert(1, 3);
+            encoder.revert(1, 4);
+            encoder.hole(1, 5, 256);
+            encoder.flushBlocks();
+        }
+        assertEquals(
+                List.of("5344504601010000" + "0000000000000000" + "02000000" + "00000000" + "00000000" + "CRC"
+                        + "07010000" + "03000000" + "02000000" + "00000000"
+                        + "08010000" + "05000000" + "00010000" + "00000000"),
+                frames);
+    }
+
     @Property(tries = 200, seed = "1")
     void aChangedByteIsNoticedAndNothingIsApplied(@ForAll long seed, @ForAll PageCompression compression) {
         Random random = new Random(seed);

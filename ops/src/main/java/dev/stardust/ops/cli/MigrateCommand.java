@@ -49,6 +49,12 @@ final class MigrateCommand implements Callable<Integer> {
                     "Shut the VM down, copy its disks and start it on the target. This moves VMs that cannot migrate live.")
     private boolean restart;
 
+    @Option(
+            names = "--post-copy",
+            description =
+                    "Resume the guest on the target before all its memory has arrived. This moves a guest that writes faster than the link, but losing either host meanwhile loses its memory.")
+    private boolean postCopy;
+
     @Option(names = "--verbose", description = "Print each copy round on a terminal too, instead of a progress bar.")
     private boolean verbose;
 
@@ -83,15 +89,17 @@ final class MigrateCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintWriter out = spec.commandLine().getOut();
-        if (cancel && (to != null || restart)) {
-            throw new CliException(CliException.USAGE, "--cancel cannot be combined with --to or --restart");
+        if (cancel && (to != null || restart || postCopy)) {
+            throw new CliException(
+                    CliException.USAGE, "--cancel cannot be combined with --to, --restart or --post-copy");
         }
         Vms.Migrate asked = new Vms.Migrate(
                 to,
                 number("--max-downtime", downtime, "ms"),
                 timeout == null ? null : Units.seconds("--timeout", timeout),
                 number("--bandwidth", bandwidth, "MiB/s"),
-                restart ? true : null);
+                restart ? true : null,
+                postCopy ? true : null);
         ApiClient client = node.client();
         if (cancel) {
             Named stays = client.ask(Vms.CANCEL_MIGRATION, null, vm);
@@ -118,8 +126,11 @@ final class MigrateCommand implements Callable<Integer> {
         return soFar -> {
             for (; shown[0] < soFar.rounds().size(); shown[0]++) {
                 Round round = soFar.rounds().get(shown[0]);
-                boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal();
-                output.print(out, round, o -> round(o, round, latest ? outlook(soFar) : ""));
+                boolean afterPause =
+                        shown[0] > 0 && soFar.rounds().get(shown[0] - 1).isFinal();
+                boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal() && !afterPause;
+                String label = afterPause ? "post-copy" : round.isFinal() ? "final round" : "round " + round.round();
+                output.print(out, round, o -> round(o, label, round, latest ? outlook(soFar) : ""));
             }
             going.accept(soFar.going());
         };
@@ -155,10 +166,10 @@ final class MigrateCommand implements Callable<Integer> {
         return text == null ? null : Integer.valueOf(text.replace(unit, ""));
     }
 
-    private static void round(PrintWriter out, Round r, String estimate) {
+    private static void round(PrintWriter out, String label, Round r, String estimate) {
         out.printf(
                 "%-11s %7d pages sent  %10s  skipped: %d zero, %d in base, %d duplicate, %d unchanged  %d disk blocks sent  %d ms%s%n",
-                r.isFinal() ? "final round" : "round " + r.round(),
+                label,
                 r.sent(),
                 Units.bytes(r.bytes()),
                 r.zero(),

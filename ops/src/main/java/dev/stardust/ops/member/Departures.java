@@ -12,6 +12,7 @@ import dev.stardust.cluster.registry.DurableFiles;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.security.keys.KeyEntries;
@@ -42,6 +43,9 @@ import java.util.stream.Stream;
 public record Departures(Member member) {
     /** The marker file in the data directory of a host that has left its cluster. */
     private static final String LEFT = "left";
+
+    /** The source of any migration keeps its copy for a moment after the commit. */
+    private static final RetryPolicy RELEASE = RetryPolicy.POLL.withinSeconds(20);
 
     /** The VMs and volumes that are placed on one host. */
     public record Held(List<String> vms, List<String> volumes) {
@@ -77,6 +81,17 @@ public record Departures(Member member) {
                                         .collect(Collectors.joining(", "))
                                 + ": " + remedy);
             }
+        }
+    }
+
+    /** After the commit of a post-copy migration, the cluster state no longer shows that the VM depends on this host. */
+    private void requireNoOutgoingMemory() {
+        boolean released = RELEASE.await(() -> member.outgoingVms().isEmpty());
+        if (!released) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot leave the cluster: this host is still sending the memory of VM "
+                            + String.join(", ", member.outgoingVms()) + ". Try again when the migration has finished");
         }
     }
 
@@ -207,6 +222,7 @@ public record Departures(Member member) {
         String self = member.identity().hostId();
         if (current().hosts().containsKey(self)) {
             requireDispensable(current(), self);
+            requireNoOutgoingMemory();
             requireOtherKeyHolder(
                     member.registry().now(),
                     self,

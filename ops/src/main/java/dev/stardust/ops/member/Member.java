@@ -24,6 +24,7 @@ import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.actor.MigrationTag;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -280,6 +281,16 @@ public final class Member implements AutoCloseable {
     /** Returns the host memory that this node and its VMs use. */
     public CompletionStage<HostMemory> memory() {
         return vms.workers().memory();
+    }
+
+    /** Returns the VMs that are migrating away from this host. */
+    List<String> outgoingVms() {
+        return vms.workers().vms().stream()
+                .filter(vm -> vms.workers()
+                        .machine(vm)
+                        .filter(machine -> MigrationTag.isOutgoing(machine.tag()))
+                        .isPresent())
+                .toList();
     }
 
     /** Returns why the scheduler places no containers here, as found at the node's start. Internal: not part of the supported API. */

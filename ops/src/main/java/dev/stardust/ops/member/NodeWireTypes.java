@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.PeerWire;
+import dev.stardust.migration.actor.PostCopyReport;
 import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Move;
@@ -99,6 +100,7 @@ final class NodeWireTypes {
                 .register("migration.cancel", 1, Migrations.Cancel.class)
                 .register("migration.get-progress", 1, Migrations.GetProgress.class)
                 .register("migration.progress", 1, MigrationProgress.class)
+                .register("migration.post-copy", 1, PostCopyReport.class)
                 .register("migration.get-index", 1, Migrations.GetIndex.class)
                 .register("migration.index-piece", 1, Migrations.IndexPiece.class)
                 .register("scheduler.move-offline", 1, MoveOffline.class)

@@ -8,8 +8,11 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.migration.actor.HostDriver;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.PageOffers;
+import dev.stardust.migration.actor.PostCopyReport;
 import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.migration.offline.OfflineMoves;
+import dev.stardust.migration.postcopy.PostCopies;
+import dev.stardust.migration.postcopy.PostCopy;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.vm.actor.ChunkBaseSaver;
@@ -19,12 +22,15 @@ import dev.stardust.vm.actor.GuestWork;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.KeptDisks;
 import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LeftMemories;
 import dev.stardust.vm.actor.LocalDisks;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.MovedData;
+import dev.stardust.vm.actor.MovingDisks;
 import dev.stardust.vm.actor.MovingVolumes;
+import dev.stardust.vm.actor.PostCopyVms;
 import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
@@ -50,6 +56,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -81,6 +88,8 @@ final class VmRuntime {
     private final LocalVmHost vmHost;
     private final ChunkBaseSaver saver;
     private final LeftMemories leftMemories;
+    private final MovingDisks movingDisks;
+    private volatile Optional<PostCopies> postCopies = Optional.empty();
     private final Replicas replicas;
     private final ClusterNetwork clusterNetwork;
 
@@ -138,6 +147,9 @@ final class VmRuntime {
         saver = new ChunkBaseSaver(data, storage.chunks(), vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
         leftMemories = components.add(new LeftMemories(data, member.registry(), catalog, vmHost));
+        movingDisks =
+                new MovingDisks(vmHost, storage.chunks(), catalog, components.add(new KeptDisks(data, catalog::now)));
+        components.add(() -> postCopies.ifPresent(PostCopies::close));
         replicas = components.add(
                 new Replicas(hostId, catalog, storage.chunks(), vmHost, saver, Member.temporary(settings)));
         storage.machineEvents().onOutbox(replicas::look);
@@ -246,6 +258,14 @@ final class VmRuntime {
     }
 
     Behavior<Migrations.Command> migrationsBehavior(ActorRef<HostActor.Command> host) {
+        PostCopies incoming = new PostCopies(new PostCopy.Host(
+                member.catalog(),
+                PostCopyReport.sentThrough(member.hosts()),
+                workers,
+                new PostCopyVms(vmHost, host),
+                this::connectStreams));
+        postCopies = Optional.of(incoming);
+        member.registry().current().thenAcceptAsync(incoming::resume, member.blocking());
         HostDriver driver = new HostDriver(hostId, settings.data(), member.streamEndpoint(), vmHost, workers, host)
                 .sealing(member.tlsStage().dialsTls())
                 .takingOver(() -> member.catalog().now().hosts().values().stream()
@@ -253,6 +273,9 @@ final class VmRuntime {
                 .keepingSessions(() -> member.catalog().now().allHaveLevel(HostEntry.LIVE_MOVE_LEVEL))
                 .keepingSuspended(() -> member.catalog().now().allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
                 .keepingAwake(vm -> member.catalog().shown().thenApply(now -> ArrivalEntry.wasWoken(now, vm)))
+                .reusingDisks(movingDisks, member.blocking())
+                .postCopying(incoming)
+                .skippingFree(guests::freePages)
                 .announcing(storage.aeron()::expectStream)
                 .sparing(new PageOffers(leftMemories, storage.chunks()::tier, member.blocking()))
                 .taking(new MovingVolumes(hostId, member.catalog(), vmHost));
@@ -275,8 +298,12 @@ final class VmRuntime {
                 host,
                 movedData(),
                 () -> member.memoryRuntime().measure(),
-                () -> StreamTransport.connectBriefly(storage.aeron().folder(), member.streamEndpoint())
-                        .sealing(member.tlsStage().dialsTls())));
+                this::connectStreams));
+    }
+
+    private StreamTransport connectStreams() {
+        return StreamTransport.connectBriefly(storage.aeron().folder(), member.streamEndpoint())
+                .sealing(member.tlsStage().dialsTls());
     }
 
     Behavior<Void> surplusCopiesBehavior(ActorRef<HostActor.Command> host) {
@@ -284,7 +311,7 @@ final class VmRuntime {
     }
 
     private MovedData movedData() {
-        return new MovedData(vmHost, storage.chunks().tier());
+        return new MovedData(vmHost, storage.chunks().tier(), movingDisks);
     }
 
     /** Returns the steps that reconcile this host's VMs with the cluster state. */

@@ -472,8 +472,20 @@ public final class Vms {
      * @param timeoutS missing for no limit
      * @param mibPerSecond missing for no limit
      * @param restart true to shut the VM down and start it on the target, with the VMs that share its volumes
+     * @param postCopy true to resume the guest on the target before all its memory has arrived
      */
-    public record Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond, Boolean restart) {
+    public record Migrate(
+            String to,
+            Integer maxDowntimeMs,
+            Integer timeoutS,
+            Integer mibPerSecond,
+            Boolean restart,
+            Boolean postCopy) {
+        /** Creates a request without post-copy. */
+        public Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond, Boolean restart) {
+            this(to, maxDowntimeMs, timeoutS, mibPerSecond, restart, null);
+        }
+
         /** Creates a request that restarts no VM. */
         public Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
             this(to, maxDowntimeMs, timeoutS, mibPerSecond, null);

@@ -34,10 +34,16 @@ record MigrationRoutes(MigrationService migrations) {
     }
 
     private static Terms options(Vms.Migrate asked) {
+        boolean postCopy = Boolean.TRUE.equals(asked.postCopy());
+        if (postCopy && Boolean.TRUE.equals(asked.restart())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "--post-copy cannot be combined with --restart, which copies no memory");
+        }
         return new Terms(
                 within("the downtime in ms", asked.maxDowntimeMs(), MAX_DOWNTIME_MS),
                 within("the timeout in s", asked.timeoutS(), Terms.LONGEST_S),
-                within("the bandwidth in MiB/s", asked.mibPerSecond(), MAX_MIBS));
+                within("the bandwidth in MiB/s", asked.mibPerSecond(), MAX_MIBS),
+                postCopy);
     }
 
     private static int within(String what, Integer value, int most) {

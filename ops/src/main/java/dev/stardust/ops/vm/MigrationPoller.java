@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -92,7 +93,8 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
         listener.accept(soFar);
         if (!progress.ended()) {
             return Hosts.later(
-                    progress.last() ? FINAL_POLL_INTERVAL : RetryPolicy.POLL.delay(), () -> poll(PATIENCE.start()));
+                    progress.last() && progress.going() == null ? FINAL_POLL_INTERVAL : RetryPolicy.POLL.delay(),
+                    () -> poll(PATIENCE.start()));
         }
         if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
             // The migration protocol knows hosts only by their ids.
@@ -125,8 +127,10 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
 
     private Migration describe(MigrationProgress progress) {
         List<Round> rounds = new ArrayList<>();
-        for (int i = 0; i < progress.rounds().size(); i++) {
-            RoundStats r = progress.rounds().get(i);
+        List<RoundStats> all = new ArrayList<>(progress.rounds());
+        Optional.ofNullable(progress.postCopy()).ifPresent(all::add);
+        for (int i = 0; i < all.size(); i++) {
+            RoundStats r = all.get(i);
             rounds.add(new Round(
                     r.round(),
                     progress.last() && i == progress.rounds().size() - 1,

@@ -3,6 +3,7 @@ package dev.stardust.ops.vm;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
@@ -16,7 +17,9 @@ import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
@@ -151,6 +154,9 @@ public record MigrationService(Supplier<Member> node) {
         if (!terms.equals(Terms.USUAL)) {
             picture.requireUpgraded();
         }
+        if (terms.postCopy()) {
+            picture.requireLevel(HostEntry.LIVE_MOVE_LEVEL);
+        }
         Placement place = picture.placed(vm);
         Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
         return run(
@@ -158,6 +164,9 @@ public record MigrationService(Supplier<Member> node) {
                         MigrationPoller.Subject.of(attempt),
                         progress,
                         replyTo -> new Move(attempt, why, terms, replyTo))
+                .thenCompose(done -> terms.postCopy() && done.rounds().isEmpty()
+                        ? awaitMemory(vm, target, done.to()).thenApply(complete -> done)
+                        : CompletableFuture.completedStage(done))
                 .thenApply(done -> {
                     String pause = done.pausedUs() == 0 ? "" : ", with a pause of " + done.pausedUs() / 1000 + " ms";
                     member.keepers()
@@ -167,6 +176,21 @@ public record MigrationService(Supplier<Member> node) {
                                     picture.idOf(vm),
                                     "has moved from " + picture.hostName(place.host()) + " to " + done.to() + pause);
                     return done;
+                });
+    }
+
+    /** Follows a post-copy migration on its target, because the source's node has forgotten it in a restart. */
+    private CompletionStage<Void> awaitMemory(String vm, String target, String targetName) {
+        return RetryPolicy.POLL
+                .repeatUntil(
+                        view -> view == null || view.operation() == null,
+                        () -> node.get().hostDesk().look(target).thenApply(views -> views.get(vm)))
+                .thenAccept(view -> {
+                    if (view != null && view.in(VmState.FAILED)) {
+                        throw new ClusterException(
+                                ErrorCode.INTERNAL,
+                                "VM " + vm + " has moved to " + targetName + ", but failed there: " + view.reason());
+                    }
                 });
     }
 

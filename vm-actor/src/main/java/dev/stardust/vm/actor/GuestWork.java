@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.DiskRelay;
 import dev.stardust.vm.export.DiskSharingOp;
 import dev.stardust.vm.guest.ExecInput;
+import dev.stardust.vm.guest.FreePages;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestCopies;
 import dev.stardust.vm.guest.GuestServices;
@@ -47,6 +48,11 @@ public final class GuestWork implements AutoCloseable {
                 .request(DiskSharingOp.NAME, new DiskSharingOp.Payload(request), DISK_REQUEST_TIMEOUT)
                 .thenApply(response -> WorkerCodec.fromTree(response, DiskSharingOp.Payload.class)
                         .bytes())));
+    }
+
+    /** See {@link FreePages#find}. Internal: not part of the supported API. */
+    public CompletionStage<byte[]> freePages(String vm) {
+        return FreePages.find(agents(), vm);
     }
 
     GuestAgents agents() {

@@ -2,18 +2,17 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskChunks;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.MappedMemory;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -28,16 +27,18 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Reads and writes the data that an offline move carries, in blocks of 4 KiB. A disk or volume consists of its original
- * manifest, which the cluster has, and the blocks that were written since. Those blocks go from host to host, and never
- * enter the chunk store. Methods block. Internal: not part of the supported API.
+ * manifest, which the cluster has, the chunks that have replaced parts of it, and the blocks of its deltas. Those blocks go from host to
+ * host, and never enter the chunk store. Methods block. Internal: not part of the supported API.
  */
 public final class MovedData {
     private static final Logger LOG = LoggerFactory.getLogger(MovedData.class);
@@ -56,22 +57,30 @@ public final class MovedData {
      * @param owner the name of the VM or the volume
      * @param item the number of the disk, or the key of the file in {@link VmHook#storedFiles}
      * @param origin the original manifest; empty for a file
-     * @param blocks the number of blocks to send
+     * @param blocks the number of blocks with data that differ from the original manifest
+     * @param chunks null for a file, and from an older node
      */
-    public record Part(Type type, String owner, String item, String origin, long sizeBytes, long blocks) {}
+    public record Part(
+            Type type, String owner, String item, String origin, long sizeBytes, long blocks, DiskChunks chunks) {
+        private DiskName disk() {
+            return type == Type.VOLUME ? DiskName.ofVolume(owner) : new DiskName(owner, Integer.parseInt(item));
+        }
+    }
 
-    /** Receives the blocks of a part, in ascending order. */
+    /** Receives the blocks of a file, in ascending order. */
     public interface BlockSink {
         void accept(long block, long address) throws IOException;
     }
 
-    /** Writes the blocks of a part. Closing it makes them durable. */
+    /** Writes the blocks of a file. Closing it makes them durable. */
     public interface Writer extends BlockSink, Closeable {}
 
     private final HostServices host;
     private final ChunkTier chunks;
+    private final MovingDisks disks;
 
-    public MovedData(LocalVmHost host, ChunkTier chunks) {
+    public MovedData(LocalVmHost host, ChunkTier chunks, MovingDisks disks) {
+        this.disks = disks;
         this.host = host.services();
         this.chunks = chunks;
     }
@@ -91,7 +100,7 @@ public final class MovedData {
             for (Map.Entry<String, Path> file : files(vm).entrySet()) {
                 if (Files.isRegularFile(file.getValue(), LinkOption.NOFOLLOW_LINKS)) {
                     long size = Files.size(file.getValue());
-                    parts.add(new Part(Type.FILE, vm, file.getKey(), "", size, blocksOf(size)));
+                    parts.add(new Part(Type.FILE, vm, file.getKey(), "", size, blocksOf(size), null));
                 }
             }
         }
@@ -122,50 +131,35 @@ public final class MovedData {
     private Part describe(Type type, String owner, String item, DiskLayers layers) throws IOException {
         try (MachineDisk disk = open(layers, MachineDisk.Use.FROZEN)) {
             String origin = SharedMaps.rootOf(layers.extents()).hex();
+            long blocks = disk.transfer().countWrittenData();
             return new Part(
-                    type, owner, item, origin, disk.sizeBytes(), written(disk).cardinality());
+                    type,
+                    owner,
+                    item,
+                    origin,
+                    disk.sizeBytes(),
+                    blocks,
+                    disk.transfer().chunks());
         }
-    }
-
-    private static DirtyBitmap written(MachineDisk disk) {
-        DirtyBitmap blocks = new DirtyBitmap(blocksOf(disk.sizeBytes()));
-        disk.forEachWritten(blocks::set);
-        return blocks;
     }
 
     private MachineDisk open(DiskLayers layers, MachineDisk.Use use) throws IOException {
         return MachineDisk.open(layers, MachineDisk.Ground.of(chunks), use);
     }
 
-    private DiskLayers layers(Part part) throws IOException {
-        return part.type() == Type.VOLUME
-                ? host.disks.volumes().layers(part.owner())
-                : HostDisks.layers(host.directory(part.owner()), Integer.parseInt(part.item()));
+    /** Opens a disk or volume that nothing writes to. */
+    public MachineDisk openDisk(Part part) throws IOException {
+        return open(disks.layers(part.disk()), MachineDisk.Use.READ);
     }
 
-    /** Reads the blocks of a part that nothing writes to. */
-    public void read(Part part, BlockSink sink) throws IOException {
-        try (MappedMemory block = MappedMemory.anonymous(BLOCK_BYTES)) {
-            if (part.type() == Type.FILE) {
-                readFile(part, block.address(), sink);
-                return;
-            }
-            try (MachineDisk disk = open(layers(part), MachineDisk.Use.READ)) {
-                DirtyBitmap written = written(disk);
-                for (long b = written.nextSet(0); b >= 0; b = written.nextSet(b + 1)) {
-                    disk.awaitBlock(b, block.address());
-                    sink.accept(b, block.address());
-                }
-            }
-        }
-    }
-
-    private void readFile(Part part, long address, BlockSink sink) throws IOException {
-        try (NativeFile file = NativeFile.openRead(file(part))) {
+    /** Reads the blocks of a file. */
+    public void readFile(Part part, BlockSink sink) throws IOException {
+        try (MappedMemory block = MappedMemory.anonymous(BLOCK_BYTES);
+                NativeFile file = NativeFile.openRead(file(part))) {
             for (long b = 0; b < part.blocks(); b++) {
-                NativeBuffer.zero(address, BLOCK_BYTES);
-                file.read(b * BLOCK_BYTES, address, lengthOf(part, b));
-                sink.accept(b, address);
+                NativeBuffer.zero(block.address(), BLOCK_BYTES);
+                file.read(b * BLOCK_BYTES, block.address(), lengthOf(part, b));
+                sink.accept(b, block.address());
             }
         }
     }
@@ -187,35 +181,36 @@ public final class MovedData {
         }
     }
 
-    /** Creates a part with its original content. */
-    public Writer create(Part part) throws IOException {
-        if (part.type() == Type.FILE) {
-            return createFile(part);
-        }
+    /** Creates the chunk fetch of one move. {@code mibPerSecond} is 0 for no limit. */
+    public ChunkFetch newFetch(int mibPerSecond, CompletableFuture<?> cancelled) {
+        return disks.newFetch(mibPerSecond, cancelled);
+    }
+
+    /**
+     * Creates a disk or volume, and fetches its chunks from any host that has them. If the part names its chunks, the
+     * disk may also get blocks that the sender must compare. Closing the disk makes it durable.
+     */
+    public MachineDisk createDisk(Part part, ChunkFetch fetch) throws IOException {
         ChunkId origin = ChunkId.ofHex(part.origin());
+        disks.fetch(part.disk(), Objects.requireNonNullElse(part.chunks(), new DiskChunks(part.origin(), null)), fetch);
         if (part.type() == Type.VOLUME) {
             host.disks.volumes().recreate(part.owner(), origin, part.sizeBytes());
             MoveMark.INCOMPLETE.set(host.disks.volumes().folder(part.owner()));
         } else {
-            host.disks.create(
-                    DurableFolder.create(host.directory(part.owner())), Integer.parseInt(part.item()), origin);
+            disks.create(part.disk(), origin);
         }
-        MachineDisk disk = open(layers(part), MachineDisk.Use.WRITE);
-        return new Writer() {
-            @Override
-            public void accept(long block, long address) throws IOException {
-                lengthOf(part, block);
-                disk.writeBlock(block, address);
-            }
-
-            @Override
-            public void close() throws IOException {
-                disk.close();
-            }
-        };
+        if (part.chunks() != null) {
+            disks.fill(part.disk(), part.chunks(), fetch);
+        }
+        return open(disks.layers(part.disk()), MachineDisk.Use.WRITE);
     }
 
-    private Writer createFile(Part part) throws IOException {
+    /** Keeps the blocks of the disks and volumes that this host is about to delete, for a later move to it. */
+    public void keep(List<Part> parts) {
+        parts.stream().filter(part -> part.type() != Type.FILE).forEach(part -> disks.keep(part.disk()));
+    }
+
+    public Writer createFile(Part part) throws IOException {
         Path path = file(part);
         DurableFolder.create(path.getParent());
         NativeFile file = NativeFile.create(path);
@@ -233,13 +228,6 @@ public final class MovedData {
                 NativeFile.syncDirectory(path.getParent());
             }
         };
-    }
-
-    /** Fetches the chunks of a part's original content that this host lacks, from any host that has them. */
-    public void fetchOrigin(Part part) throws IOException {
-        if (part.type() != Type.FILE && !ChunkId.ofHex(part.origin()).isZero()) {
-            ManifestFiles.fetch(chunks, ChunkId.ofHex(part.origin()));
-        }
     }
 
     /**

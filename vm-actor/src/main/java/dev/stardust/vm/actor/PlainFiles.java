@@ -11,6 +11,7 @@ import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.sleep.SleepImage;
+import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -56,6 +57,11 @@ public final class PlainFiles {
             return Optional.of(
                     "some VMs were started by an older Stardust version: migrate them, or run 'stardust restart "
                             + String.join(" ", older) + "'");
+        }
+        if (machines.stream()
+                .anyMatch(machine ->
+                        PostCopyMemory.isIncomplete(DataLayout.vms(data).resolve(machine.name())))) {
+            return Optional.of("a VM is still migrating here: try again when it has finished");
         }
         boolean lazyLayers = machines.stream()
                 .map(machine -> DaxWindow.readerDirectory(DataLayout.vms(data).resolve(machine.name())))
@@ -164,7 +170,8 @@ public final class PlainFiles {
         List<Path> leftovers = list(data, "{raft,raft-[0-9]*}");
         leftovers.remove(raft);
         leftovers.add(DataLayout.migrationCache(data));
-        leftovers.addAll(inEach(DataLayout.vms(data), "{base,left,woken.mem,kernel,initrd,module-[0-9]*}"));
+        leftovers.add(DataLayout.keptDisks(data));
+        leftovers.addAll(inEach(DataLayout.vms(data), "{base,left,woken.mem*,kernel,initrd,module-[0-9]*}"));
         leftovers.addAll(inEach(DataLayout.records(data), "{known-*,*.new}"));
         leftovers.addAll(inEach(DataLayout.workers(data), "{known,sleep}-*"));
         if (WorkerMove.interrupted(data).isEmpty()) {

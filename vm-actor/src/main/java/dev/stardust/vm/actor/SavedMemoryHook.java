@@ -3,9 +3,11 @@ package dev.stardust.vm.actor;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.start.SavedMemories;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -38,9 +40,13 @@ record SavedMemoryHook(HostServices host) implements VmHook {
             machine.memory = machine.loadsLazily
                     ? memories.lazyMemory(restore.saved(), machine.directory, machine.isAlone())
                     : memories.memory(restore.saved());
-        } else if (machine.source instanceof StartSource.IncomingMigration migration
-                && migration.base().isPresent()) {
-            machine.memory = memories.memory(migration.base().get());
+        } else if (machine.source instanceof StartSource.IncomingMigration migration) {
+            String base = migration.base().isEmpty()
+                    ? null
+                    : memories.memory(migration.base().get());
+            machine.memory = migration.postCopy()
+                    ? PostCopyMemory.create(machine.directory, machine.spec, base == null ? null : Path.of(base))
+                    : base;
         }
     }
 

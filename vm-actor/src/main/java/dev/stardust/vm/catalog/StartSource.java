@@ -49,8 +49,9 @@ public sealed interface StartSource {
      *
      * @param base the saved state that the VM originally resumed from, whose unchanged pages are not transferred
      * @param tag marks the machine as the target of one migration attempt
+     * @param postCopy whether the guest resumes before all its pages have arrived
      */
-    record IncomingMigration(Optional<SavedState> base, String tag) implements StartSource {}
+    record IncomingMigration(Optional<SavedState> base, String tag, boolean postCopy) implements StartSource {}
 
     /**
      * The machine continues a sleeping VM.
@@ -81,7 +82,7 @@ public sealed interface StartSource {
 
     /** Returns the source of a VM that migrates to this host. */
     static IncomingMigration incoming(ResolvedSpec spec, String tag) {
-        return new IncomingMigration(SavedState.of(spec), tag);
+        return new IncomingMigration(SavedState.of(spec), tag, false);
     }
 
     /** Returns whether the machine boots, instead of receiving a state. */

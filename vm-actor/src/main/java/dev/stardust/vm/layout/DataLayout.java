@@ -137,6 +137,11 @@ public final class DataLayout {
         return data.resolve("moved");
     }
 
+    /** The written blocks of disks and volumes that have moved to other hosts. */
+    public static Path keptDisks(Path data) {
+        return data.resolve("kept");
+    }
+
     /** One directory per worker process. */
     public static Path workers(Path data) {
         return data.resolve("workers");

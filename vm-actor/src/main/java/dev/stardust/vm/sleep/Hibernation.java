@@ -10,6 +10,7 @@ import dev.stardust.vm.export.SleepOps;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.start.WorkerMove;
@@ -44,6 +45,12 @@ public record Hibernation(
 
     private Path wokenMemory(String vm) {
         return DataLayout.vms(data).resolve(vm).resolve(CreateMachine.WOKEN_MEMORY);
+    }
+
+    /** Deletes the file that the VM's last machine mapped as its RAM. */
+    private void deleteOwnMemory(String vm) throws IOException {
+        Files.deleteIfExists(wokenMemory(vm));
+        PostCopyMemory.delete(DataLayout.vms(data).resolve(vm));
     }
 
     private static Path exchange(RemoteMachine machine) {
@@ -92,7 +99,7 @@ public record Hibernation(
     /** Completes a sleep once the machine is gone. A port that cannot be opened is tried again by the next wake. */
     public void settle(ResolvedSpec vm) {
         try {
-            Files.deleteIfExists(wokenMemory(vm.name()));
+            deleteOwnMemory(vm.name());
             ports.hold(vm, null);
         } catch (IOException | RuntimeException e) {
             LOG.warn("connections may not wake VM {}: {}", vm.name(), Causes.text(e));
@@ -178,7 +185,7 @@ public record Hibernation(
     /** Deletes the saved memory of a VM that has stopped or is about to boot, and closes its relayed ports. */
     public void discard(String vm) throws IOException {
         image(vm).delete();
-        Files.deleteIfExists(wokenMemory(vm));
+        deleteOwnMemory(vm);
         ports.close(vm);
     }
 }

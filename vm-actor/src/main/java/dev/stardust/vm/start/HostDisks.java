@@ -155,9 +155,9 @@ public final class HostDisks {
         disk(spec.name(), folder, serial(index), spec.disks().get(index), 0);
     }
 
-    /** Creates the extent map of a disk that arrives from another host, where it had this original manifest. */
-    public void create(Path folder, int disk, ChunkId origin) throws IOException {
-        writeExtentMap(layers(folder, disk).extents(), origin);
+    /** Returns the extent maps that this host's disks share. */
+    public SharedMaps maps() {
+        return arrivals.maps();
     }
 
     /** Deletes the files of a disk that no machine has open. */

@@ -63,6 +63,12 @@ public record CreateMachine(
     /** The name of the base of a VM that has slept, in the same directory. */
     public static final String WOKEN_MEMORY = "woken.mem";
 
+    /** The name of the base of a VM that has migrated here by post-copy. Internal: not part of the supported API. */
+    public static final String POST_COPY_MEMORY = WOKEN_MEMORY + ArrivingFile.END;
+
+    /** The name of the bitmap of its pages that are still on the source. Internal: not part of the supported API. */
+    public static final String DEFERRED_PAGES = "memory.deferred";
+
     private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,40}");
     private static final int MAX_TAG_LENGTH = 4096;
 
@@ -174,9 +180,9 @@ public record CreateMachine(
         return ArrivingFile.is(base) || (window != null && window.loadsLazily());
     }
 
-    /** Whether the base is the VM's own memory from before it slept, which no other host has. */
+    /** Whether the base is the VM's own memory from before a sleep or a post-copy migration, which no other host has. */
     public boolean wakes() {
-        return base != null && path(base).endsWith(WOKEN_MEMORY);
+        return base != null && (path(base).endsWith(WOKEN_MEMORY) || path(base).endsWith(POST_COPY_MEMORY));
     }
 
     /** Returns the VM's directory, which holds its sockets. */

@@ -120,9 +120,9 @@ class LocalVmHostTest {
 
     @Test
     void aMoveThatWouldNotFitOnTheDiskIsRefused() throws IOException {
-        MovedData data = new MovedData(host(), null);
-        LongFunction<List<MovedData.Part>> volume =
-                blocks -> List.of(new MovedData.Part(MovedData.Type.VOLUME, "data", "", "", blocks * 4096, blocks));
+        MovedData data = new MovedData(host(), null, null);
+        LongFunction<List<MovedData.Part>> volume = blocks ->
+                List.of(new MovedData.Part(MovedData.Type.VOLUME, "data", "", "", blocks * 4096, blocks, null));
         data.requireSpace(volume.apply(1));
         String message = assertThrows(IOException.class, () -> data.requireSpace(volume.apply(1L << 45)))
                 .getMessage();

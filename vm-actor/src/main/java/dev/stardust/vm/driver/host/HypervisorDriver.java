@@ -12,6 +12,7 @@ import dev.stardust.vm.start.LazyMemoryLoader;
 import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.MachineRequests.Loading;
 import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -58,7 +59,7 @@ public abstract class HypervisorDriver implements Driver {
     public void recover(ResolvedSpec vm) throws IOException {
         try {
             Optional<SavedState> saved = SavedState.of(vm);
-            if (saved.isPresent()) {
+            if (saved.isPresent() && !PostCopyMemory.isIncomplete(directory(vm.name()))) {
                 node.memories().resume(saved.get(), directory(vm.name()));
             }
         } finally {

@@ -1,0 +1,124 @@
+package dev.stardust.chunk.volume;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.crypto.FileKey;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+
+/**
+ * Gives an incoming disk the content that this host can provide by itself: chunks, and the delta of an earlier copy.
+ * The sender then corrects the blocks that differ. Methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param chunks must have the chunks of all manifests that are passed in
+ */
+public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
+    /**
+     * Adds the layers for {@code wanted} to a disk that has only the extent map of its original manifest and at most
+     * an empty delta. Returns the new layers.
+     */
+    public DiskLayers addChunks(DiskLayers disk, DiskChunks wanted) throws IOException {
+        ExtentMap original = ExtentMap.open(disk.extents());
+        ChunkId ground = ChunkId.ofHex(wanted.ground());
+        int layer = ground.equals(original.manifest()) ? 0 : 1;
+        DiskLayers layers = new DiskLayers(disk.extents(), disk.delta(), layer, layer);
+        try (DeltaVolume first = DeltaVolume.open(disk.delta(), zeros(original.sizeBytes()), original.manifest())) {
+            if (layer > 0) {
+                first.keepOnlyBlockMap(difference(original.manifest(), ground, original.sizeBytes()));
+                link(layers.extents(layer), ground, original.sizeBytes());
+                DeltaVolume.open(layers.delta(layer), zeros(original.sizeBytes()), DiskLayers.below(layer, null))
+                        .close();
+            }
+        }
+        if (wanted.overlay() != null) {
+            OverlayFiles overlay = new OverlayFiles(disk.delta(), layer, 1);
+            link(overlay.extents(), ChunkId.ofHex(wanted.overlay()), original.sizeBytes());
+            Files.createFile(overlay.marker());
+        }
+        NativeFile.syncDirectory(disk.delta().getParent());
+        return layers;
+    }
+
+    private void link(Path extents, ChunkId root, long sizeBytes) throws IOException {
+        maps.link(extents, manifest(root, sizeBytes), root);
+    }
+
+    private Manifest manifest(ChunkId root, long sizeBytes) throws IOException {
+        Manifest manifest = root.isZero() ? Manifest.builder(sizeBytes).build() : ManifestStore.read(root, chunks);
+        if (manifest.sizeBytes() != sizeBytes) {
+            throw new CorruptChunkException("manifest " + root + " belongs to a disk of another size");
+        }
+        return manifest;
+    }
+
+    private DirtyBlocks difference(ChunkId one, ChunkId other, long sizeBytes) throws IOException {
+        Manifest first = manifest(one, sizeBytes);
+        Manifest second = manifest(other, sizeBytes);
+        DirtyBlocks blocks = new DirtyBlocks(DeltaFormat.blocks(sizeBytes));
+        VolumeDiff.addDifferent(first, second, blocks);
+        VolumeDiff.addDifferent(second, first, blocks);
+        return blocks;
+    }
+
+    private Volume zeros(long sizeBytes) {
+        return ManifestVolume.of(Manifest.builder(sizeBytes).build(), chunks);
+    }
+
+    /** Opens the delta of an earlier copy. It reads as zeros where it has no block. */
+    public Volume openEarlier(Path delta) throws IOException {
+        return DeltaVolume.openReadOnly(delta, zeros(header(delta).sizeBytes()), null);
+    }
+
+    private static DeltaFormat.Header header(Path delta) throws IOException {
+        try (NativeFile file = NativeFile.openRead(delta)) {
+            return DeltaFormat.header(file);
+        }
+    }
+
+    /** Replaces the disk's empty top layer with the delta of an earlier copy. After a failure the disk is unchanged. */
+    public void adopt(DiskLayers disk, Path earlier) throws IOException {
+        DeltaFormat.Header empty = header(disk.delta(disk.top()));
+        // Opening it checks the size, the block map and the key, and that no worker still writes to the file.
+        try (DeltaVolume delta = DeltaVolume.open(earlier, zeros(empty.sizeBytes()), null)) {
+            DirtyBlocks holes = delta.present();
+            holes.removeAll(DiskDeduplication.withData(delta, holes));
+            delta.discardBlocks(holes.ranges(0, holes.size())); // A hole is cheaper to send than its hash.
+        }
+        FileKey key = header(earlier).key();
+        try (NativeFile file = NativeFile.openWrite(earlier)) {
+            DeltaFormat.writeHeader(file, new DeltaFormat.Header(empty.sizeBytes(), empty.baseManifest(), key));
+            file.sync();
+        }
+        Files.move(earlier, disk.delta(disk.top()), StandardCopyOption.ATOMIC_MOVE);
+        NativeFile.syncDirectory(disk.delta().getParent());
+    }
+
+    /** Writes to the disk what a manifest and the batches after it have in place of the disk's chunks. */
+    public void overwrite(DiskLayers files, ChunkId base, List<WriteBatch> batches) throws IOException {
+        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.WRITE);
+                Volume content = ManifestVolume.of(manifest(base, disk.sizeBytes()), chunks)) {
+            DirtyBlocks blocks =
+                    difference(ChunkId.ofHex(disk.transfer().chunks().ground()), base, disk.sizeBytes());
+            blocks.removeAll(disk.chunks().overlayBlocks());
+            NativeBuffer block = new NativeBuffer(DeltaFormat.BLOCK_BYTES);
+            for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b + 1)) {
+                long offset = b * DeltaFormat.BLOCK_BYTES;
+                content.read(offset, block.address(), (int) Math.min(block.capacity(), disk.sizeBytes() - offset));
+                disk.writeBlock(b, block.address());
+            }
+            for (WriteBatch batch : batches) {
+                batch.replay(chunks, disk);
+            }
+        }
+    }
+}

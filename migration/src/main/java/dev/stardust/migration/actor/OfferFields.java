@@ -1,0 +1,36 @@
+package dev.stardust.migration.actor;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.volume.DiskChunks;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.worker.MigrationOps;
+import dev.stardust.vm.catalog.Json;
+import java.util.Map;
+
+/**
+ * Fields that the source adds to the VM's spec in an offer. An older source sets none, and an older target ignores them.
+ *
+ * @param diskChunks the chunks of the writable disks by position; null if the source's worker can only send all written
+ *     blocks
+ * @param mibPerSecond the bandwidth limit, or 0
+ */
+record OfferFields(Map<Integer, DiskChunks> diskChunks, int mibPerSecond, boolean postCopy) {
+    static OfferFields in(String offer) {
+        return Json.read(offer, OfferFields.class);
+    }
+
+    static String withChunks(String offer, JsonNode chunks) {
+        return Json.read(offer, ObjectNode.class)
+                .set(MigrationOps.DISK_CHUNKS, chunks)
+                .toString();
+    }
+
+    /** A guest that is paused or was asleep needs no post-copy. */
+    static String withTerms(String offer, Terms terms) {
+        return Json.read(offer, ObjectNode.class)
+                .put("mibPerSecond", terms.mibPerSecond())
+                .put("postCopy", terms.postCopy() && SuspendedOffer.in(offer).suspended() == null)
+                .toString();
+    }
+}
