@@ -59,6 +59,6 @@ unshare --mount --net --ipc --pid --fork --kill-child sh -c \
   'mount --rbind /dev root/dev && mount -t proc proc root/proc && exec chroot root /usr/local/bin/fill.sh'
 find root/data root/tmp -mindepth 1 -delete
 
-# With a smaller file system, Stardust would grow it, and the two guests would differ.
-mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 -d root disk.ext4 10G
+# The guest must not write inode tables in the background.
+mkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 -d root disk.ext4 "$((640 + 7 * $1 / 4))M"
 rm -r root

@@ -24,10 +24,9 @@ redis-server --port 0 --unixsocket /tmp/redis.sock --dir /seed --save '' --rdbco
 until redis-cli -s /tmp/redis.sock ping; do sleep 0.1; done
 redis-cli -s /tmp/redis.sock --pipe </tmp/redis.input
 checksums.sh >/seed/checksums
-redis-cli -s /tmp/redis.sock config set rdbcompression yes
 redis-cli -s /tmp/redis.sock shutdown save
 wait
 
-# Both seeds are compressed, so a host that has the image has none of the guest's pages or blocks.
+# Compressed, so that a host that has the image has none of the blocks that the guest writes.
 gosu postgres pg_ctl stop --wait -D /data
-tar -C /data -c . | zstd -q -1 -o /seed/postgres.tar.zst
+tar -C /data -c . | zstd -q --fast=1 -o /seed/postgres.tar.zst

@@ -3,11 +3,12 @@
 set -eu
 export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/bin LC_ALL=C
 
-redis-server --protected-mode no --unixsocket /tmp/redis.sock --unixsocketperm 777 --dir /seed --save '' \
-  --rdbcompression no &
-until [ "$(redis-cli -s /tmp/redis.sock ping 2>&1)" = PONG ]; do sleep 2; done
-# The seeds must not stay in the page cache. PostgreSQL's files reuse the pages that this frees.
-dd if=/seed/dump.rdb iflag=nocache count=0 status=none
+# Direct reads keep the seeds out of the page cache.
+mkfifo /tmp/dump.rdb
+dd if=/seed/dump.rdb of=/tmp/dump.rdb iflag=direct bs=1M status=none &
+redis-server --protected-mode no --unixsocket /tmp/redis.sock --unixsocketperm 777 --dir /tmp --save '' \
+  --rdbcompression no --rdbchecksum no &
 dd if=/seed/postgres.tar.zst iflag=direct bs=1M status=none | zstd -dc --no-check | tar -C /data -x
 sync
+until [ "$(redis-cli -s /tmp/redis.sock ping 2>&1)" = PONG ]; do sleep 2; done
 exec gosu postgres postgres -D /data -h '*'

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.migrate;
 
+import java.nio.file.Files;
 import dev.stardust.chaos.net.ShapedLink.Shape;
 import dev.stardust.chaos.report.Report;
 import java.io.IOException;
@@ -86,7 +87,9 @@ final class RealGuestPart {
             LinkedNodes nodes = new LinkedNodes(hosts);
             nodes.run("image import --boot --name " + IMAGE + " " + image.disk());
             String create = "run -d --host " + LinkedNodes.FIRST + " " + PORTS + " --name ";
-            nodes.run(create + VM + " --memory " + image.memoryMib() + "MiB " + IMAGE + " " + GuestImage.COMMAND);
+            // By default the disk would grow, and differ from QEMU's.
+String hardware = " --memory " + image.memoryMib() + "MiB --disk-size " + (Files.size(image.disk()) >> 20) + "MiB ";
+nodes.run(create + VM + hardware + IMAGE + " " + GuestImage.COMMAND);
             DatabaseClient client = hosts.teardown().add(new DatabaseClient(hosts.link(), image));
             for (Row row : group) {
                 current = row;
