@@ -3,11 +3,17 @@ package dev.stardust.chaos.lab;
 import dev.stardust.chaos.External;
 import dev.stardust.ops.build.DebianPackages;
 import dev.stardust.vm.image.KernelImage;
+import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.initramfs.KernelModules;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The latest Debian kernel for virtual machines and a static busybox, unpacked in the lab cache.
@@ -20,6 +26,7 @@ import java.util.List;
  */
 public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules modules, Path busybox) {
     private static final String BUSYBOX = "busybox-static";
+    private static final Pattern IN_INITRAMFS = Pattern.compile("modules/[0-9]+-(\\w+)\\.ko\0");
     private static final int DEPMOD_TIMEOUT_S = 60;
 
     /** Downloads and unpacks the packages, unless they are cached. */
@@ -58,6 +65,31 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
                 vmlinux(root),
                 KernelModules.read(modules(root)),
                 busybox.resolve("bin/busybox"));
+    }
+
+    /** Copies the modules that Stardust's initramfs contains, and returns the new {@code lib/modules/VERSION}. */
+    public Path copyUsedModules(Path work) throws IOException {
+        Path all = modules.folder();
+        Path initramfs = work.resolve("initramfs");
+        Initramfs.own(all, initramfs);
+        Set<String> used = IN_INITRAMFS
+                .matcher(Files.readString(initramfs, StandardCharsets.ISO_8859_1))
+                .results()
+                .map(module -> module.group(1))
+                .collect(Collectors.toSet());
+        Path copy = work.resolve(all.getFileName());
+        try (Stream<Path> files = Files.walk(all)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                String name = file.getFileName().toString();
+                if (name.startsWith("modules.")
+                        || used.contains(name.replaceFirst("\\.ko.*", "").replace('-', '_'))) {
+                    Path target = copy.resolve(all.relativize(file));
+                    Files.createDirectories(target.getParent());
+                    Files.copy(file, target);
+                }
+            }
+        }
+        return copy;
     }
 
     /** The unpacked {@code lib/modules/VERSION}. */

@@ -7,9 +7,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.bench.QemuPause;
 import dev.stardust.chaos.bench.migrate.Move.Phase;
+import dev.stardust.chaos.lab.LabCache;
+import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.net.ShapedLink;
-import dev.stardust.ops.build.CloudKernel;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Vms.Migration;
@@ -42,7 +43,9 @@ final class LinkedNodes {
         add(FIRST, link.first());
         add(SECOND, link.second());
         cluster.form(START_TIMEOUT_MS);
-        run("kernel import " + CloudKernel.newest().download());
+        LabLinux linux = LabLinux.prepare(LabCache.ofUser());
+        run("kernel import --name debian --modules " + linux.copyUsedModules(hosts.directory()) + " "
+                + linux.bzImage());
     }
 
     private void add(String name, Namespace host) {

@@ -1,9 +1,9 @@
 package dev.stardust.chaos.bench.migrate;
 
-import java.nio.file.Files;
 import dev.stardust.chaos.net.ShapedLink.Shape;
 import dev.stardust.chaos.report.Report;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -88,8 +88,9 @@ final class RealGuestPart {
             nodes.run("image import --boot --name " + IMAGE + " " + image.disk());
             String create = "run -d --host " + LinkedNodes.FIRST + " " + PORTS + " --name ";
             // By default the disk would grow, and differ from QEMU's.
-String hardware = " --memory " + image.memoryMib() + "MiB --disk-size " + (Files.size(image.disk()) >> 20) + "MiB ";
-nodes.run(create + VM + hardware + IMAGE + " " + GuestImage.COMMAND);
+            String hardware =
+                    " --memory " + image.memoryMib() + "MiB --disk-size " + (Files.size(image.disk()) >> 20) + "MiB ";
+            nodes.run(create + VM + hardware + IMAGE + " " + GuestImage.COMMAND);
             DatabaseClient client = hosts.teardown().add(new DatabaseClient(hosts.link(), image));
             for (Row row : group) {
                 current = row;
