@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 
 /**
  * Kills the source, the target or the leader while a volume moves, alone or with its VMs, and restarts it. The nodes must
- * agree on what has moved, and a VM may stop running only if its whole host was killed. Repeating the request must then
+ * agree on what has moved, and a VM may stop running only if its whole host was killed, or the node that was starting it. Repeating the request must then
  * complete the move, with all data intact and none left on the source.
  */
 public final class MoveKill {
@@ -144,7 +144,10 @@ public final class MoveKill {
                             .path("state")
                             .asText()));
             cluster.nodes().awaitState(victim, "member", TIMEOUT_MS);
-            requireStates(set, plan.extent() == KillScope.HOST ? victim : null);
+            // As for any other start, a VM fails if its node is killed before its machine exists.
+            boolean killsVms =
+                    plan.extent() == KillScope.HOST || (set.kind == MoveKind.RESTART && plan.victim() == Victim.TARGET);
+            requireStates(set, killsVms ? victim : null);
             long settledMs = (System.nanoTime() - begin) / 1_000_000;
             Set<String> hosts = hosts(cluster.api(), set);
             String outcome = hosts.size() > 1 ? "partly moved" : hosts.contains(target.name()) ? "moved" : "stayed";

@@ -134,7 +134,7 @@ final class MovingSet {
     List<String> verifyAndRemove() {
         List<String> wrong = new ArrayList<>();
         liveSums.forEach((vm, expected) -> {
-            // The caller has checked that only the kill of its host has stopped a VM.
+            // The caller has checked that only the kill has stopped a VM.
             if (runs(vm) && !sum(vm, BOOT_ID + " " + ON_VOLUME).equals(expected)) {
                 wrong.add(vm + " has rebooted, or reads other data from the volume");
             }

@@ -199,7 +199,7 @@ final class KillsCommand implements Callable<Integer> {
         report.add(
                 "A volume moves alone, with a stopped or restarted VM, or with the VMs that share it. At a random point,"
                         + " the source, the target or the leader is killed and restarted. All nodes must then agree on the hosts,"
-                        + " and a VM may stop running only if its whole host was killed. A repeated request must complete the"
+                        + " and a VM may stop running only if its whole host was killed, or the node that was starting it. A repeated request must complete the"
                         + " move, all checksums must match, and the source must have deleted its copies.");
         ReportTable table = new ReportTable("move", "times", "moved", "partly moved", "stayed", "wrong");
         otherMoves.forEach((kind, of) -> table.row(
