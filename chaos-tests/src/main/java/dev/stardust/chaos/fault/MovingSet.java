@@ -63,7 +63,7 @@ final class MovingSet {
                 start(writer);
                 addLive(writer);
             }
-            case LIVE -> throw new IllegalArgumentException("a plain live migration has no volume");
+            case LIVE, POSTCOPY -> throw new IllegalArgumentException("a plain live migration has no volume");
         }
     }
 
