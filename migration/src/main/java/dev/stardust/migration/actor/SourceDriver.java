@@ -24,6 +24,7 @@ import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -39,6 +40,9 @@ final class SourceDriver {
 
     /** The VMs that were woken for their current migration. */
     private final Map<String, VmRecord.Suspended> woken = new ConcurrentHashMap<>();
+
+    /** The attempts that wait for their VM's sessions to be parked. An abort removes its attempt. */
+    private final Set<Attempt> parking = ConcurrentHashMap.newKeySet();
 
     SourceDriver(LocalVms copies) {
         this.copies = copies;
@@ -225,6 +229,7 @@ final class SourceDriver {
     }
 
     CompletionStage<WorkerResult> stopSending(Attempt attempt) {
+        parking.remove(attempt);
         Optional<RemoteMachine> machine = copies.workers.machine(attempt.vm());
         return machine.filter(found -> LocalVms.belongsTo(found.tag(), attempt))
                 .map(found -> found.request(MigrationOps.SEND_STOP, Map.of(), LocalVms.QUICK)
@@ -234,6 +239,7 @@ final class SourceDriver {
 
     CompletionStage<WorkerResult> resumeSource(WorkerCommand.ResumeSource command) {
         Attempt attempt = command.attempt();
+        parking.remove(attempt);
         Optional<RemoteMachine> found = copies.workers.machine(attempt.vm());
         if (found.isEmpty()) {
             return keepStopped(command);
@@ -308,7 +314,12 @@ final class SourceDriver {
     }
 
     CompletionStage<WorkerResult> sendFinal(Attempt attempt) {
-        return copies.parkSessions(attempt.vm()).thenCompose(parked -> pauseAndSend(attempt));
+        parking.add(attempt);
+        return copies.parkSessions(attempt.vm())
+                .thenCompose(parked -> parking.contains(attempt)
+                        ? pauseAndSend(attempt)
+                        : CompletableFuture.failedStage(new IllegalStateException("the migration was aborted")))
+                .whenComplete((result, failure) -> parking.remove(attempt));
     }
 
     private CompletionStage<WorkerResult> pauseAndSend(Attempt attempt) {
