@@ -55,6 +55,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final List<Sync> files = new ArrayList<>();
     private final Lane syncer;
     private boolean handedOver;
+    private boolean compressedState;
     /**
      * The descriptor of the cached memory that the guest's memory may start as; -1 if there is none or a page has
      * arrived.
@@ -155,6 +156,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                                             offset + StreamKind.KIND_LENGTH, length - StreamKind.KIND_LENGTH),
                                     StreamSession.class));
                 case StreamKind.DEFERRED -> defer(buffer, offset, length);
+                case StreamKind.COMPRESSED_STATE -> compressedState = true;
                 case StreamKind.HAND_OVER -> handedOver = true;
                 case StreamKind.AS_LEFT -> startFromCachedMemory();
                 default -> throw new PageFrameException("received a frame of unknown kind " + kind);
@@ -246,7 +248,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     }
 
     byte[] state() {
-        return applier.state();
+        return compressedState ? CompressedState.decompress(applier.state()) : applier.state();
     }
 
     /** Syncs the disks and the serial log to stable storage, in parallel. */

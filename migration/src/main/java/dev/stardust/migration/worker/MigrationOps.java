@@ -107,7 +107,8 @@ public final class MigrationOps {
     /** A session field: the target's worker accepts a page as its difference to the page that it has. */
     static final String DIFFERENCES = "differences";
 
-    /** A session field that the target's worker sets: see {@link SessionFields}. */
+    // Session fields that the target's worker sets: see SessionFields.
+    static final String COMPRESSED_STATE = "compressedState";
     static final String HASHED_DISKS = "hashedDisks";
 
     // Session fields that the nodes add: see SessionFields.

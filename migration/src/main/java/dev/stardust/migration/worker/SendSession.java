@@ -52,6 +52,9 @@ final class SendSession {
     /** The target applies fewer pages than this within one round trip, so waiting for it is pointless. */
     private static final int AWAITED_PAGES = 512;
 
+    /** On a slow link, more than this would still be under way when the guest is paused. */
+    private static final int AWAITED_BYTES = 64 << 10;
+
     /**
      * After a longer round, check that the target is alive. A handover to a dead target would leave the guest paused.
      */
@@ -69,6 +72,7 @@ final class SendSession {
 
     // Used only by the session's lane.
     private final SessionResources resources = new SessionResources();
+    private CompressingSink frames;
     private PageEncoder encoder;
     private SourceDisks disks;
     private final List<MemoryTransfer.Sender> blocks = new ArrayList<>();
@@ -259,7 +263,7 @@ final class SendSession {
         String formerBase = vm.formerBase();
         BaseMemory base = resources.add(BaseMemory.map(
                 formerBase == null && !vm.spec().wakes() ? vm.spec().base() : formerBase, memory));
-        CompressingSink frames = resources.add(new CompressingSink(out, StreamWriter.FRAME_BYTES));
+        frames = resources.add(new CompressingSink(out, StreamWriter.FRAME_BYTES));
         encoder = resources.add(new PageEncoder(
                 memory, base.range(), KeyedHasher.random(), PageCompression.LINES, StreamWriter.FRAME_BYTES, frames));
         if (target.differences()) {
@@ -319,6 +323,7 @@ final class SendSession {
         // of pages to copy, and the target waits for its QEMU to start at the end of the first round.
         if ((number == 1 && vm.spec().hypervisor().has(Capability.CHILD_PROCESS))
                 || counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
+                || (frames.isCompressing() && bytes() - bytesBefore > AWAITED_BYTES)
                 || System.nanoTime() - beganNs > LIVENESS_CHECK_NS) {
             link.awaitTaken();
         }
@@ -342,6 +347,10 @@ final class SendSession {
         sendPending(number, null, true);
         if (pages.isPostCopy()) {
             DeferredPages.send(pages.deferRest(), out);
+        }
+        if (target.compressedState() && frames.isCompressing()) {
+            out.announceCompressedState();
+            state = CompressedState.compress(state);
         }
         encoder.state(state);
         // Volume replicas follow the cluster state, so a guest with a replicated volume must wait for the commit.

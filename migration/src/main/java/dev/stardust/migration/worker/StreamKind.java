@@ -38,6 +38,9 @@ final class StreamKind {
     /** A 64-bit offset follows, then that part of the bitmap of {@link DeferredPages}. */
     static final byte DEFERRED = 9;
 
+    /** The device state that follows is a {@link CompressedState}. No payload. */
+    static final byte COMPRESSED_STATE = 10;
+
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;
 

@@ -92,6 +92,11 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
         send(StreamKind.LOG_HEADER_LENGTH, part, 0, bytes);
     }
 
+    void announceCompressedState() {
+        kind = StreamKind.COMPRESSED_STATE;
+        send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
+    }
+
     /** Lets the target run the guest once the last round has ended. */
     void handOver() {
         kind = StreamKind.HAND_OVER;
