@@ -31,6 +31,9 @@ public final class PostCopy {
     /** The guest counts as blocked when no page has arrived for this long. */
     private static final long BLOCKED_MS = 1_000;
 
+    /** A node can take longer to restart than its lease lasts, while its worker still has the memory. */
+    private static final long DEAD_SOURCE_MS = 60_000;
+
     /**
      * What the source is told.
      *
@@ -156,9 +159,9 @@ public final class PostCopy {
             host.workers().mayHang(attempt.vm(), blocked ? waiting() : "");
         }
         Picture cluster = host.catalog().now();
-        if (now.silentMs() > PageFetcher.SILENCE_MS
-                && (!cluster.hosts().containsKey(attempt.source())
-                        || cluster.stateOf(attempt.source()) == HostState.DEAD)) {
+        boolean removed = !cluster.hosts().containsKey(attempt.source());
+        if (now.silentMs() > (removed ? PageFetcher.SILENCE_MS : DEAD_SOURCE_MS)
+                && (removed || cluster.stateOf(attempt.source()) == HostState.DEAD)) {
             lose("was lost");
         }
         if (now.session() != null || ticks++ % TICKS_PER_REPORT == 0) {

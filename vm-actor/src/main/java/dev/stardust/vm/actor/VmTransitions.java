@@ -420,7 +420,11 @@ final class VmTransitions {
                 VmReply failed = event instanceof VmEvent.StartFailed start
                         ? VmReply.notStarted(record.name(), start, life == 0)
                         : failure();
-                writer.save(record, () -> asked.accept(failed));
+                VmReply applied = VmReply.done(record.name());
+                writer.save(record, () -> {
+                    asked.accept(failed);
+                    reply.accept(applied);
+                });
             }
             case OUTGOING, INCOMING -> reply.accept(VmReply.done(record.name()));
             case GONE -> {
