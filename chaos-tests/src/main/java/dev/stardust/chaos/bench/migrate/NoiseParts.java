@@ -22,8 +22,8 @@ final class NoiseParts {
     private static final double MAX_SHARE_OF_DISK = 0.02;
     private static final double MAX_SHARE_OF_MEMORY = 1.3;
 
-    /** The writable layers of two VMs hold less than this once their files are deduplicated. */
-    private static final long DEDUPLICATED_BYTES = 4 << 20;
+    /** Deduplication has finished when the writable layers are small, and unchanged for this long. */
+    private static final int DEDUP_IDLE_MS = 10_000;
 
     /** Slow enough that an emulated guest can write at three times this rate. */
     private static final Shape POST_COPY_LINK = new Shape(100, 0, 0);
@@ -81,8 +81,11 @@ final class NoiseParts {
                 nodes.run("exec on-" + host + " -- " + part.program + " write /file " + mib);
                 nodes.run("stop on-" + host);
             }
-            LocalCluster.await(
-                    "both disks are deduplicated", TIMEOUT_MS, () -> part.writableBytes() < DEDUPLICATED_BYTES);
+            LocalCluster.await("both disks are deduplicated", TIMEOUT_MS, () -> {
+                long before = part.writableBytes();
+                LinkMeter.sleep(DEDUP_IDLE_MS);
+                return before < ((long) mib << 20) / 2 && part.writableBytes() == before;
+            });
             String vm = "on-" + LinkedNodes.FIRST;
             LinkMeter.Cost cost = part.measure("migrate " + vm + " --to " + LinkedNodes.SECOND);
             nodes.run("start " + vm);
