@@ -103,8 +103,8 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
         NativeFile.syncDirectory(disk.delta().getParent());
     }
 
-    /** Writes to the disk what a manifest and the batches after it have in place of the disk's chunks. */
-    public void overwrite(DiskLayers files, ChunkId base, List<WriteBatch> batches) throws IOException {
+    /** Writes to the disk what a manifest and the batches after it have in place of the disk's chunks. {@code step} runs for each block and batch. */
+    public void overwrite(DiskLayers files, ChunkId base, List<WriteBatch> batches, Runnable step) throws IOException {
         try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.WRITE);
                 Volume content = ManifestVolume.of(manifest(base, disk.sizeBytes()), chunks)) {
             DirtyBlocks blocks =
@@ -115,9 +115,11 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
                 long offset = b * DeltaFormat.BLOCK_BYTES;
                 content.read(offset, block.address(), (int) Math.min(block.capacity(), disk.sizeBytes() - offset));
                 disk.writeBlock(b, block.address());
+                step.run();
             }
             for (WriteBatch batch : batches) {
                 batch.replay(chunks, disk);
+                step.run();
             }
         }
     }

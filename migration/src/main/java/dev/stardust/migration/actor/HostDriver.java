@@ -131,6 +131,11 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
+    public boolean hasOfferedMachine(String vm) {
+        return source.hasOfferedMachine(vm);
+    }
+
+    @Override
     public RoundSoFar prepared(String attempt) {
         return target.prepared(attempt);
     }

@@ -308,6 +308,9 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                     new Event.Cancel("the migration made no progress for " + ProgressTracker.STALL_LIMIT.toMinutes()
                             + " minutes: see the logs of both hosts, or wait longer with --timeout"));
         }
+        if (run != null && run.core.phase() == MigrationPhase.PREPARING && !worker.hasOfferedMachine(run.vm)) {
+            later(run, new Event.Cancel(SourceDriver.CHANGED));
+        }
         CompletionStage<RoundSoFar> soFar = run == null || run.core.phase() != MigrationPhase.PREPARING
                 ? worker.soFar(m.attempt())
                 : AskPattern.<Command, MigrationProgress>ask(

@@ -9,7 +9,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * From the target of a post-copy migration to the source's {@link Migrations} actor, at least once a second. The
- * answer is NOT_FOUND if the source has lost the guest's memory.
+ * response is NOT_FOUND if the source has lost the guest's memory.
  */
 public record PostCopyReport(Attempt attempt, PostCopy.Progress progress, ActorRef<Migrations.Answer> replyTo)
         implements Migrations.Command, ClusterMessage {

@@ -22,6 +22,8 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -32,6 +34,9 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Executes the source side's migration commands on this host's workers and files. */
 final class SourceDriver {
+    static final String CHANGED =
+            "the VM was stopped, restarted or changed while the target prepared for it: try again";
+
     /** A first round that is shorter than this would end before the guest has listed its free pages. */
     private static final long FREE_PAGES_AFTER_MS = 250;
 
@@ -43,6 +48,26 @@ final class SourceDriver {
 
     /** The attempts that wait for their VM's sessions to be parked. An abort removes its attempt. */
     private final Set<Attempt> parking = ConcurrentHashMap.newKeySet();
+
+    /** The state of each VM when it was last offered. It can be restarted or changed until the target has accepted. */
+    private final Map<String, Offered> offered = new ConcurrentHashMap<>();
+
+    private final Set<Attempt> awaitingMemory = ConcurrentHashMap.newKeySet();
+
+    /** @param hardware the parts of the spec from which the target has built its machine */
+    private record Offered(Optional<RemoteMachine> machine, Optional<List<?>> hardware) {
+        static Offered of(Optional<RemoteMachine> machine, Optional<VmRecord> saved) {
+            return new Offered(
+                    machine,
+                    saved.map(VmRecord::spec)
+                            .map(spec -> Arrays.<Object>asList(
+                                    spec.memoryMib(),
+                                    spec.cpus(),
+                                    spec.disks(),
+                                    spec.extras().volumes(),
+                                    spec.extras().hardware())));
+        }
+    }
 
     SourceDriver(LocalVms copies) {
         this.copies = copies;
@@ -65,13 +90,22 @@ final class SourceDriver {
     }
 
     private CompletionStage<String> describe(String vm, String spec) {
+        Optional<RemoteMachine> machine = copies.workers.machine(vm);
         return copies.vmHost
                 .find(vm)
-                .thenApply(record -> record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class)))
+                .thenApply(record -> {
+                    offered.put(vm, Offered.of(machine, record));
+                    return record.map(VmRecord::spec).orElseGet(() -> Json.read(spec, ResolvedSpec.class));
+                })
                 .thenApply(copies.vmHost::made)
                 .thenCompose(is -> copies.volumes
                         .map(moving -> moving.offered(is))
                         .orElseGet(() -> CompletableFuture.completedStage(Json.write(is))));
+    }
+
+    boolean hasOfferedMachine(String vm) {
+        Offered was = offered.get(vm);
+        return was == null || was.machine().equals(copies.workers.machine(vm));
     }
 
     /** An older worker does not know the request, and sends all written blocks. */
@@ -106,6 +140,10 @@ final class SourceDriver {
     }
 
     CompletionStage<RoundSoFar> soFar(Attempt attempt) {
+        if (awaitingMemory.contains(attempt)) {
+            // The count keeps changing, because waiting for another migration is no stall.
+            return CompletableFuture.completedStage(new RoundSoFar(0, System.nanoTime(), 0, 0));
+        }
         return copies.machine(attempt)
                 .request(MigrationOps.SEND_PROGRESS, Map.of(), LocalVms.QUICK)
                 .thenApply(reply -> Json.read(reply.toString(), RoundSoFar.class));
@@ -150,12 +188,14 @@ final class SourceDriver {
 
     /** Waits for other migrations if necessary. Fails once this one is cancelled. */
     private CompletionStage<?> reserveMemory(Attempt attempt) {
+        awaitingMemory.add(attempt);
         return copies.lookup(attempt.vm())
                 .thenApply(record -> record.orElseThrow().spec().memoryMib())
                 .thenCompose(guestMib -> RetryPolicy.POLL.repeatUntil(
                         Boolean::booleanValue, () -> CompletableFuture.completedStage(attempt)
                                 .thenApply(copies::machine)
-                                .thenApply(machine -> memory.reserve(machine.name(), guestMib, this::isMigrating))));
+                                .thenApply(machine -> memory.reserve(machine.name(), guestMib, this::isMigrating))))
+                .whenComplete((reserved, failure) -> awaitingMemory.remove(attempt));
     }
 
     private boolean isMigrating(String vm) {
@@ -194,7 +234,12 @@ final class SourceDriver {
     /** The saved record keeps the state from before the migration. */
     private CompletionStage<?> requireStateAsOffered(WorkerCommand.StartSend command) {
         boolean offeredPaused = SuspendedOffer.in(command.session()).isPaused();
-        return copies.vmHost.find(command.attempt().vm()).thenAccept(saved -> {
+        String vm = command.attempt().vm();
+        return copies.vmHost.find(vm).thenAccept(saved -> {
+            Offered was = offered.remove(vm);
+            if (was != null && !was.equals(Offered.of(copies.workers.machine(vm), saved))) {
+                throw new IllegalStateException(CHANGED);
+            }
             if (offeredPaused != saved.filter(SourceDriver::isPaused).isPresent()) {
                 throw new IllegalStateException("the VM was paused or unpaused while the migration started: try again");
             }
@@ -239,6 +284,7 @@ final class SourceDriver {
 
     CompletionStage<WorkerResult> resumeSource(WorkerCommand.ResumeSource command) {
         Attempt attempt = command.attempt();
+        offered.remove(attempt.vm());
         parking.remove(attempt);
         Optional<RemoteMachine> found = copies.workers.machine(attempt.vm());
         if (found.isEmpty()) {

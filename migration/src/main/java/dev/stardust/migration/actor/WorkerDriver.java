@@ -27,6 +27,11 @@ public interface WorkerDriver {
         return CompletableFuture.completedFuture(spec);
     }
 
+    /** Returns whether the VM still has the machine that {@link #offered} described. Internal: not part of the supported API. */
+    default boolean hasOfferedMachine(String vm) {
+        return true;
+    }
+
     /** Limits the bandwidth of an outgoing migration's rounds. */
     default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
         return CompletableFuture.failedStage(

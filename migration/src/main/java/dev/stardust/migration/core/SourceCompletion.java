@@ -29,6 +29,9 @@ abstract sealed class SourceCompletion extends MigrationCore permits MigrationSo
     /** Why the local copy was lost; empty unless it was. */
     String lostReason = "";
 
+    /** Whether the record was read again after the VM was seen to have left the target. */
+    private boolean reread;
+
     private Outcome discardOutcome = Outcome.MOVED;
     private String discardReason = "";
 
@@ -75,8 +78,20 @@ abstract sealed class SourceCompletion extends MigrationCore permits MigrationSo
     }
 
     final void settle(Optional<Placement> placement) {
+        boolean replaced = placement.isPresent()
+                && placement.get().epoch() > attempt.epoch() + 1
+                && phase() != MigrationPhase.TAKING_BACK;
+        boolean committed = isMine(record) && record.get().state() == MigrationRecord.State.COMMITTED;
         if (placement.isEmpty()) {
             discard(Outcome.LOST, "VM " + vm + " was removed");
+        } else if (replaced && committed && !reread) {
+            reread = true;
+            enter(MigrationPhase.ABORTING, "");
+            readRecord();
+        } else if (replaced
+                && (record.isEmpty() || (committed && placement.get().host().equals(self)))) {
+            // A failover deletes the record. The guest may have run on the target, so this copy is outdated.
+            discard(Outcome.LOST, "target host " + attempt.target() + " was lost, and the VM has failed over");
         } else if (placement.get().host().equals(self)) {
             resumeHere(placement.get().epoch());
         } else if (placement.get().equals(committedPlacement()) && isMine(record)) {

@@ -334,7 +334,7 @@ public final class PageEncoder implements AutoCloseable {
         }
     }
 
-    /** Tells the target to drop its own version of a block. Only for a target that has sent the block's hash. */
+    /** Makes the target drop its own version of a block. Only for a target that has sent the block's hash. */
     public void revert(int disk, long block) {
         decide();
         entry(KIND_REVERT, disk, (int) block, 0);

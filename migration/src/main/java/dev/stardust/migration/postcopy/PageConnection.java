@@ -18,7 +18,7 @@ import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * One pair of streams to the source's page server. A request lists runs of pages, and the answer has them as the blocks
+ * One pair of streams to the source's page server. A request lists runs of pages, and the response has them as the blocks
  * of a page stream. Any exception makes the connection unusable. Not thread-safe.
  */
 final class PageConnection implements AutoCloseable {

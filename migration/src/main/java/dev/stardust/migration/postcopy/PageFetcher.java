@@ -6,6 +6,7 @@ import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.vm.start.PostCopyMemory;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.BitSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -33,8 +34,9 @@ final class PageFetcher {
      * @param session the session that the source should connect to; null if it has
      * @param totalPages 0 until the guest is paused
      * @param silentMs for how long no missing page has arrived
+     * @param diskFailure why the last page could not be stored; null if it was
      */
-    record Status(String session, long donePages, long totalPages, long bytes, long silentMs) {}
+    record Status(String session, long donePages, long totalPages, long bytes, long silentMs, String diskFailure) {}
 
     private final String vm;
     private final PostCopyMemory memory;
@@ -49,6 +51,7 @@ final class PageFetcher {
     private volatile long totalPages = -1;
     private volatile long bytes;
     private volatile long arrivedNs;
+    private volatile String diskFailure;
     private boolean failing;
 
     /** Takes ownership of the memory. */
@@ -60,7 +63,8 @@ final class PageFetcher {
 
     Status status() {
         long total = totalPages;
-        return new Status(session, donePages.get(), Math.max(0, total), bytes, total < 0 ? 0 : elapsedMs(arrivedNs));
+        return new Status(
+                session, donePages.get(), Math.max(0, total), bytes, total < 0 ? 0 : elapsedMs(arrivedNs), diskFailure);
     }
 
     private static long elapsedMs(long sinceNs) {
@@ -81,6 +85,7 @@ final class PageFetcher {
                     LOG.atLevel(failing || totalPages < 0 ? Level.DEBUG : Level.WARN)
                             .log("VM {}: cannot fetch its memory now, and will retry: {}", vm, Causes.text(e));
                     failing = true;
+                    diskFailure = e instanceof UncheckedIOException ? e.getMessage() : diskFailure;
                     LockSupport.parkNanos(RETRY_NS);
                 }
             }
@@ -96,6 +101,7 @@ final class PageFetcher {
         donePages.incrementAndGet();
         arrivedNs = System.nanoTime();
         failing = false;
+        diskFailure = null;
     }
 
     private boolean isComplete() throws IOException {

@@ -35,7 +35,7 @@ public final class PostCopy {
     private static final long DEAD_SOURCE_MS = 60_000;
 
     /**
-     * What the source is told.
+     * The state that is reported to the source.
      *
      * @param session the stream that the source should serve pages on; null if it is connected
      * @param running whether the guest has resumed on the target
@@ -100,7 +100,10 @@ public final class PostCopy {
     }
 
     private String waiting() {
-        return "waiting for memory pages from " + sourceName;
+        String diskFailure = fetcher.status().diskFailure();
+        return diskFailure == null
+                ? "waiting for memory pages from " + sourceName
+                : "waiting until its memory can be stored: " + diskFailure;
     }
 
     /** Reports the VM as running, and shields it from other operations until its memory is complete. */

@@ -65,7 +65,7 @@ public final class MigrationOps {
     /** Source: takes {@link Free}, and returns immediately. The first round skips those pages from then on. */
     public static final String SEND_FREE = "migration.send.free";
 
-    /** Source: takes {@link ServePages}, and answers the target's requests until the next call or {@link #SEND_STOP}. */
+    /** Source: takes {@link ServePages}, and serves the target's requests until the next call or {@link #SEND_STOP}. */
     public static final String SEND_PAGES = "migration.send.pages";
 
     /** Target: takes {@link Base}, before {@link #RECEIVE_START} of a post-copy migration. */

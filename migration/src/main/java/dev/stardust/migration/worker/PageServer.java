@@ -27,7 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers the page requests of a post-copy migration's target from the paused guest's memory, on a thread of its own.
+ * Serves the page requests of a post-copy migration's target from the paused guest's memory, on a thread of its own.
  * It keeps no state, so the target simply opens another session when the link has broken.
  */
 final class PageServer {

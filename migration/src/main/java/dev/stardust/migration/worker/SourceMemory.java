@@ -18,7 +18,7 @@ import java.util.function.LongConsumer;
  * <p>With post-copy, only the first round sends pages, and the target fetches the rest after the pause.
  */
 final class SourceMemory {
-    /** The first round looks for news after each slice of this many pages. */
+    /** The first round checks for free and written pages after each slice of this many pages. */
     private static final int SLICE_PAGES = 1024;
 
     private static final long MIN_COLLECT_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(100);

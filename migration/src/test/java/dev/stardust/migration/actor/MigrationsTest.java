@@ -14,6 +14,7 @@ import dev.stardust.cluster.registry.TxnResult;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.migration.core.MigrationRecord;
 import dev.stardust.migration.core.PeerMessage;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.WorkerCommand;
@@ -32,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
@@ -85,6 +87,30 @@ final class MigrationsTest {
             return null;
         });
         assertEquals(Optional.empty(), Picture.of(registry.now()).goingTo("web"));
+    }
+
+    @Test
+    void aCopyThatTheTargetMayHaveRunIsNotResumedAfterAFailoverToTheSource() {
+        registry.write(
+                new Op.Put(
+                        MigrationRecord.key("web"),
+                        new MigrationRecord(ATTEMPT, MigrationRecord.State.COMMITTED).toJson()),
+                Kind.PLACEMENTS.put("web", new Placement("b", 2)));
+        awaitProgress(progress -> progress.phase().equals("RESUMING"));
+        registry.write(Kind.MIGRATIONS.delete("web"), Kind.PLACEMENTS.put("web", new Placement("a", 3)));
+        awaitProgress(progress -> progress.outcome().equals("LOST"));
+        assertEquals(new WorkerCommand.DiscardSource(ATTEMPT), commands.get(commands.size() - 1));
+        assertFalse(commands.stream().anyMatch(WorkerCommand.ResumeSource.class::isInstance));
+    }
+
+    private void awaitProgress(Predicate<MigrationProgress> expected) {
+        TestProbe<MigrationProgress> client = kit.createTestProbe();
+        client.awaitAssert(PATIENCE, () -> {
+            source.tell(new Migrations.GetProgress(ATTEMPT.id(), client.ref()));
+            MigrationProgress progress = client.receiveMessage(PATIENCE);
+            assertTrue(expected.test(progress), progress::toString);
+            return null;
+        });
     }
 
     @Test

@@ -44,7 +44,7 @@ public record Departures(Member member) {
     /** The marker file in the data directory of a host that has left its cluster. */
     private static final String LEFT = "left";
 
-    /** The source of any migration keeps its copy for a moment after the commit. */
+    /** The source of any migration keeps its copy briefly after the commit. */
     private static final RetryPolicy RELEASE = RetryPolicy.POLL.withinSeconds(20);
 
     /** The VMs and volumes that are placed on one host. */

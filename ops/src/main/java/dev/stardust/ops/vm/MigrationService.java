@@ -186,7 +186,13 @@ public record MigrationService(Supplier<Member> node) {
                         view -> view == null || view.operation() == null,
                         () -> node.get().hostDesk().look(target).thenApply(views -> views.get(vm)))
                 .thenAccept(view -> {
-                    if (view != null && view.in(VmState.FAILED)) {
+                    if (view == null) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "VM " + vm + " has left " + targetName
+                                        + " or was removed while it fetched its memory: see 'stardust ps'");
+                    }
+                    if (view.in(VmState.FAILED)) {
                         throw new ClusterException(
                                 ErrorCode.INTERNAL,
                                 "VM " + vm + " has moved to " + targetName + ", but failed there: " + view.reason());

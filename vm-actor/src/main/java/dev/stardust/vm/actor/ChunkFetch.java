@@ -9,6 +9,7 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.FetchReport;
 import dev.stardust.chunk.store.Pace;
+import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
@@ -106,6 +107,19 @@ public final class ChunkFetch {
         return true;
     }
 
+    /** Counts a block of local work as progress. */
+    void step() {
+        checkCancelled();
+        totalBytes.addAndGet(DeltaVolume.BLOCK_BYTES);
+        doneBytes.addAndGet(DeltaVolume.BLOCK_BYTES);
+    }
+
+    private void checkCancelled() {
+        if (cancelled.isDone()) {
+            throw new CancellationException("the move was cancelled");
+        }
+    }
+
     void bring(Collection<ChunkId> ids) throws IOException {
         CompletableFuture<FetchReport> report = ids.isEmpty() || cancelled.isDone()
                 ? CompletableFuture.completedFuture(new FetchReport(0, 0, 0))
@@ -115,9 +129,7 @@ public final class ChunkFetch {
         } catch (CompletionException e) {
             throw new IOException(Causes.text(e), Causes.of(e));
         }
-        if (cancelled.isDone()) {
-            throw new CancellationException("the move was cancelled");
-        }
+        checkCancelled();
         wireBytes.addAndGet(report.join().fetchedBytes());
         pace.took(report.join().fetchedBytes());
     }

@@ -149,7 +149,7 @@ public final class MovingDisks {
                             .toList();
             fetch.bring(
                     batches.stream().flatMap(batch -> batch.chunks().stream()).toList());
-            seed.overwrite(layers, base, batches);
+            seed.overwrite(layers, base, batches, fetch::step);
         }
         LOG.debug("{} starts from its replica", disk);
     }

@@ -15,7 +15,7 @@ import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * What the target of a post-copy migration needs from its host's VMs. No method blocks unless it declares an
+ * The operations on a host's VMs that the target of a post-copy migration needs. No method blocks unless it declares an
  * IOException.
  *
  * <p>Internal: not part of the supported API.
@@ -62,7 +62,7 @@ public record PostCopyVms(LocalVmHost host, ActorRef<HostActor.Command> actor) {
         return PostCopyMemory.open(host.folder(vm), spec);
     }
 
-    /** Reports an incoming VM as running, with a hold from that moment on. */
+    /** Reports an incoming VM as running, and holds it in the same step. */
     public CompletionStage<Hold> running(VmRecord record, String activity) {
         CompletableFuture<Hold> held = new CompletableFuture<>();
         Consumer<VmReply> refused =
