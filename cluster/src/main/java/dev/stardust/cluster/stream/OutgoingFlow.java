@@ -30,6 +30,8 @@ final class OutgoingFlow extends UnicastFlowControl {
     /** No link is this fast, so a faster stream needs no pacing. */
     private static final long UNPACED_BYTES_PER_SECOND = 1L << 30;
 
+    private static final long LONGEST_WAIT_NS = TimeUnit.SECONDS.toNanos(1);
+
     private static final long NEARBY_RTT_MS = 2;
 
     private final Consumer<Boolean> onNearby;
@@ -92,9 +94,10 @@ final class OutgoingFlow extends UnicastFlowControl {
             return senderLimit;
         }
         long burst = Math.max(MIN_BURST_BYTES, bytesIn(BURST_NS));
-        long earned = bytesIn(Math.min(nowNs - pacedNs, TimeUnit.SECONDS.toNanos(1)));
-        // Whole batches cost less CPU than single datagrams.
-        if (earned >= burst / 4) {
+        long elapsedNs = Math.min(nowNs - pacedNs, LONGEST_WAIT_NS);
+        long earned = bytesIn(elapsedNs);
+        // Whole batches cost less CPU than single datagrams, but a very slow stream never earns one.
+        if (earned >= burst / 4 || elapsedNs == LONGEST_WAIT_NS) {
             pacedNs = nowNs;
             // Padding can put the position past the limit. It does not use the link, so it is free.
             pacedLimit = Math.min(Math.max(pacedLimit, senderPosition) + earned, senderPosition + burst);

@@ -136,5 +136,8 @@ class FlowTest {
         assertEquals(List.of(false), nearby, "the window takes 50 ms at the rate");
         flow.onStatusMessage(status.groupTag(500_000_000L), null, limit, 0, TERM_BITS, 0);
         assertEquals(List.of(false, true), nearby, "the window takes 1 ms at the rate");
+
+        flow.onStatusMessage(status.groupTag(10_000L), null, limit, 0, TERM_BITS, 0);
+        assertEquals(limit + 10_000, flow.onIdle(3_000 * MS, limit, limit, false), "a slow stream still advances");
     }
 }
