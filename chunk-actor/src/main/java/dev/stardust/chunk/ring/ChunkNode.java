@@ -96,7 +96,7 @@ public final class ChunkNode implements AutoCloseable {
                 peers,
                 inbox,
                 budgets,
-                handshake -> new ChunkOutbox(transport, handshake, timeoutMs, IDLE_STREAM_MS),
+                handshake -> new ChunkOutbox(transport, handshake, timeoutMs, IDLE_STREAM_MS, transport::isLowOnSpace),
                 timeoutMs);
     }
 

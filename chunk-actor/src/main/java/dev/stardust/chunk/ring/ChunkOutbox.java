@@ -15,6 +15,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,18 +33,23 @@ final class ChunkOutbox implements AutoCloseable {
     private final Function<String, CompletableFuture<StreamSession>> handshake;
     private final long timeoutMs;
     private final long idleMs;
+    private final Predicate<StreamSession> staysOpen;
     private final Map<String, Route> routes = new ConcurrentHashMap<>();
 
     /**
      * @param handshake asks a host to open the receiving end of a stream
      * @param timeoutMs how long a receiver may accept no data before a send fails
      * @param idleMs an unused stream is closed after one to two times this time
+     * @param staysOpen selects the idle streams that keep their buffers. On a full disk, a new stream would get sparse
+     *     ones, and writing to those crashes the driver
      */
     ChunkOutbox(
             StreamTransport transport,
             Function<String, CompletableFuture<StreamSession>> handshake,
             long timeoutMs,
-            long idleMs) {
+            long idleMs,
+            Predicate<StreamSession> staysOpen) {
+        this.staysOpen = staysOpen;
         this.idleMs = idleMs;
         this.transport = transport;
         this.handshake = handshake;
@@ -91,7 +97,7 @@ final class ChunkOutbox implements AutoCloseable {
         }
 
         private void closeIfIdle() {
-            if (sender != null && !used) {
+            if (sender != null && !used && !staysOpen.test(sender.session())) {
                 try {
                     // Without the end, the receiver would fail the requests that it has started since.
                     sender.finish(timeoutMs);

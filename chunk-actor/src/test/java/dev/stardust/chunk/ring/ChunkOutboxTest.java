@@ -25,7 +25,11 @@ class ChunkOutboxTest {
                         StreamTransport.connect(driver.folder(), "127.0.0.1:" + TestHost.freeUdpPort());
                 ChunkInbox inbox = new ChunkInbox(transport);
                 ChunkOutbox outbox = new ChunkOutbox(
-                        transport, peer -> CompletableFuture.completedFuture(inbox.open("a")), 30_000, 20)) {
+                        transport,
+                        peer -> CompletableFuture.completedFuture(inbox.open("a")),
+                        30_000,
+                        20,
+                        session -> false)) {
             IncomingChunks first = inbox.expect("a", 1, List.of(chunk.id()));
             IncomingChunks second = inbox.expect("a", 2, List.of(chunk.id()));
             outbox.send("b", 1, List.of(chunk)).get();

@@ -1,5 +1,7 @@
 package dev.stardust.cluster.stream;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+
 /**
  * The connection details that a stream's receiver gives to its sender. A session is used only once; after a failure the
  * sender must request a new one.
@@ -10,8 +12,17 @@ package dev.stardust.cluster.stream;
  * @param token a secret that every frame must carry
  * @param mtuBytes the largest datagram payload, a multiple of 32 from 1408 to 65504
  * @param secret the encryption secret; null for an unencrypted stream
+ * @param lowOnSpace true if the receiver's disk has no space for large term buffers; null otherwise, and from an older
+ *     node
  */
-public record StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes, String secret) {
+public record StreamSession(
+        String endpoint,
+        int streamId,
+        int sessionId,
+        long token,
+        int mtuBytes,
+        String secret,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean lowOnSpace) {
     public static final int MIN_MTU_BYTES = 1408;
     public static final int MAX_MTU_BYTES = 65504;
 
@@ -20,6 +31,11 @@ public record StreamSession(String endpoint, int streamId, int sessionId, long t
             throw new IllegalArgumentException("stream endpoint '" + endpoint + "' is not HOST:PORT");
         }
         checkMtu(mtuBytes);
+    }
+
+    /** Creates the session of a receiver that has enough disk space. */
+    public StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes, String secret) {
+        this(endpoint, streamId, sessionId, token, mtuBytes, secret, null);
     }
 
     /** Creates an unencrypted session. */

@@ -30,7 +30,7 @@ public final class StreamTransport implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(StreamTransport.class);
 
-    /** The disk space that five streams with the default term buffers need. */
+    /** The disk space that five streams need with the default term buffers, which a host that is low on space gets. */
     private static final long AMPLE_BYTES = 16 << 20;
 
     /**
@@ -175,7 +175,8 @@ public final class StreamTransport implements AutoCloseable {
                 random.nextInt(),
                 random.nextLong(),
                 mtuBytes,
-                seals ? FrameSeal.newSecret(random) : null);
+                seals ? FrameSeal.newSecret(random) : null,
+                allowsLargeBuffers() ? null : true);
         StreamReceiver receiver = new StreamReceiver(session);
         String channel = new ChannelUriStringBuilder()
                 .media("udp")
@@ -209,6 +210,15 @@ public final class StreamTransport implements AutoCloseable {
         }
     }
 
+    /** Returns whether this host is low on disk space, or the session's receiver was when it opened the stream. */
+    public boolean isLowOnSpace(StreamSession session) {
+        return !allowsLargeBuffers() || Boolean.TRUE.equals(session.lowOnSpace());
+    }
+
+    private synchronized boolean allowsLargeBuffers() {
+        return limits.allowsLargeBuffers();
+    }
+
     private String senderChannel(StreamSession session) {
         ChannelUriStringBuilder channel = new ChannelUriStringBuilder()
                 .media("udp")
@@ -217,7 +227,7 @@ public final class StreamTransport implements AutoCloseable {
                 .sparse(isSparse())
                 .mtu(session.mtuBytes() == DEFAULT_MTU_BYTES ? null : (Integer) session.mtuBytes())
                 .linger(TimeUnit.SECONDS.toNanos(2));
-        if (limits.allowsLargeBuffers() && !LOOPBACK.matcher(session.endpoint()).matches()) {
+        if (!isLowOnSpace(session) && !LOOPBACK.matcher(session.endpoint()).matches()) {
             channel.termLength(reserves || limits.isNearby(session.endpoint()) ? NEARBY_TERM_BYTES : DISTANT_TERM_BYTES)
                     .publicationWindowLength(UNSENT_BYTES);
         }

@@ -172,6 +172,7 @@ class StreamTest {
                 StreamReceiver receiver = both.openReceiver();
                 StreamSender sender = both.openSender(receiver.session())) {
             sender.awaitConnected(WAIT_MS);
+            assertTrue(a.isLowOnSpace(receiver.session()), "a sender on another disk must choose small buffers");
             assertThrows(IOException.class, () -> Files.write(small.resolve("ballast"), new byte[40 << 20]));
             CompletableFuture<StreamReceipt> sending = CompletableFuture.supplyAsync(() -> {
                 UnsafeBuffer payload = new UnsafeBuffer(new byte[4096]);
