@@ -49,6 +49,7 @@ final class GuestSession implements OutputListener {
     private final ArrayDeque<Unread> pieces = new ArrayDeque<>();
     private final List<Consumer<Execution>> early = new ArrayList<>();
     private boolean hasAgent;
+    private boolean recreated;
     private Execution execution;
     private int fetchedEarly;
     private int writtenEarly;
@@ -77,6 +78,7 @@ final class GuestSession implements OutputListener {
                 new GuestSession(key, (agent, output) -> CommandParking.resume(agent, key.bytes(), output));
         synchronized (session) {
             session.hasAgent = true;
+            session.recreated = true;
             session.writtenEarly = MAX_EARLY_BYTES; // The command's input buffer may be full.
         }
         return session;
@@ -106,6 +108,10 @@ final class GuestSession implements OutputListener {
     private CompletionStage<ExitStatus> started(Execution begun) {
         synchronized (this) {
             if (closed.isDone()) {
+                if (recreated) {
+                    // The client has seen the command run, and may have left right after its signal was accepted.
+                    early.forEach(action -> action.accept(begun));
+                }
                 begun.kill();
                 return CompletableFuture.failedFuture(new IOException("the session was closed"));
             }
@@ -282,7 +288,7 @@ final class GuestSession implements OutputListener {
     }
 
     /**
-     * Applies the input and reports how many bytes were accepted. Only input that the guest has room for is accepted,
+     * Applies the input and reports how many bytes were accepted. Only input that the guest has capacity for is accepted,
      * so that none is left on this host when the VM migrates. If the guest's input buffer is full, the response waits
      * up to a second.
      */

@@ -4,7 +4,7 @@ import dev.stardust.vm.agent.CommandParking;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The name of a session that is parked in a guest. It has all that the next host needs to recreate the session.
+ * The name of a session that is parked in a guest. The next host recreates the session from this name alone.
  *
  * @param attach whether the session is attached to the VM's main command
  */

@@ -34,6 +34,9 @@ public final class SessionMigrations {
     /** The connection that was open during an aborted migration may be about to break. */
     private static final RetryPolicy RESUME = RetryPolicy.STEADY.attempts(3);
 
+    /** The guest lists the parked sessions, and must not be able to fill the session table that all VMs share. */
+    private static final int MAX_RESUMED_PER_VM = 64;
+
     private static final CompletionStage<Void> DONE = CompletableFuture.completedStage(null);
 
     private enum Phase {
@@ -157,13 +160,14 @@ public final class SessionMigrations {
                 return; // The VM is leaving again, and its sessions stay parked.
             }
             added = keys.stream()
+                    .limit(Math.max(0, MAX_RESUMED_PER_VM - sessions.of(vm).size()))
                     .map(key -> GuestSession.parked(SessionKey.parse(key)))
                     .filter(session -> sessions.add(vm, session))
                     .toList();
         }
         if (added.size() < keys.size()) {
             LOG.warn(
-                    "cannot resume {} sessions of VM {}: the host has too many sessions, or their ids are in use",
+                    "cannot resume {} sessions of VM {}: the VM or the host has too many sessions, or their ids are in use",
                     keys.size() - added.size(),
                     vm);
         }
