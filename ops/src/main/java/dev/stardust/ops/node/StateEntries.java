@@ -14,6 +14,7 @@ import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -206,18 +207,24 @@ record StateEntries(Map<String, String> values, long revision) {
         Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         // A host may have a newer volume of the same name, whose directory must not count as a leftover.
-        picture()
-                .volumes()
+        Picture picture = picture();
+        picture.volumes()
                 .forEach((name, volume) -> next.put(
                         Kind.VOLUMES.key(name),
-                        Kind.VOLUMES.write(volume.withId(null).withCopyOn(null))));
-        Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
+                        Kind.VOLUMES.write(volume.withId(null).withCopyOn(hostOfUsedCopy(picture, name)))));
+        Stream.concat(hosts.stream(), picture.hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         List<List<Op>> parts = parts(next);
         parts.add(List.of(
                 new Op.LeaseRenew(Kind.GATHERING, GATHER_MS),
                 new Op.Put(Kind.SETTINGS.key(Kind.GATHERING), Kind.SETTINGS.write("hosts"), Kind.GATHERING)));
         return parts;
+    }
+
+    /** Returns the host of a volume's read-only copy if a VM uses that copy, which may be the last one; else null. */
+    private static String hostOfUsedCopy(Picture picture, String volume) {
+        String host = picture.volumes().get(volume).copyOn();
+        return host == null || ReadOnlyCopy.usersOn(picture, volume, host).isEmpty() ? null : host;
     }
 
     private static List<List<Op>> parts(Map<String, String> all) {
@@ -249,9 +256,10 @@ record StateEntries(Map<String, String> values, long revision) {
                                 !hosts.contains(picture.placements().get(vm).host()))
                         .toList(),
                 picture.volumes().keySet().stream()
-                        .filter(volume ->
-                                !hosts.contains(picture.volumes().get(volume).host())
-                                        && picture.find(Kind.REPLICAS, volume).isEmpty())
+                        .filter(volume -> !hosts.contains(
+                                        picture.volumes().get(volume).host())
+                                && hosts.stream().noneMatch(host -> host.equals(hostOfUsedCopy(picture, volume)))
+                                && picture.find(Kind.REPLICAS, volume).isEmpty())
                         .toList());
     }
 }

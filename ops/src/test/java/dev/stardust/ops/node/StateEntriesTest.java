@@ -15,7 +15,14 @@ import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,6 +97,42 @@ class StateEntriesTest {
         assertEquals(
                 Kind.VOLUMES.write(volume),
                 state.get("volumes/db").orElseThrow().value());
+    }
+
+    @Test
+    void aRecoveryKeepsOnlyTheReadOnlyCopiesThatAVmUses() {
+        ResolvedSpec reader = new ResolvedSpec(
+                        "reader",
+                        64,
+                        Cpus.ONE,
+                        Boot.TEST_GUEST,
+                        List.of(),
+                        List.of(),
+                        Extras.NONE,
+                        null,
+                        null,
+                        null,
+                        false,
+                        "")
+                .withVolumes(List.of(new VolumeMount("used", "/data", true, 64)));
+        String copied = Kind.VOLUMES.write(new VolumeEntry("a", 64).withCopyOn("b"));
+        StateEntries entries = new StateEntries(
+                Map.of(
+                        Kind.VOLUMES.key("used"),
+                        copied,
+                        Kind.VOLUMES.key("unused"),
+                        copied,
+                        Kind.VMS.key("reader"),
+                        Kind.VMS.write(new VmEntry(reader, "", "", null, null)),
+                        Kind.PLACEMENTS.key("reader"),
+                        Kind.PLACEMENTS.write(new Placement("b", 2))),
+                7);
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : entries.forNewRegistry(Set.of("b"), false)) {
+            state = after(state, part);
+        }
+        assertEquals(copied, state.get("volumes/used").orElseThrow().value());
+        assertEquals(new VolumeEntry("a", 64), Picture.of(state).volumes().get("unused"));
     }
 
     @Test

@@ -15,6 +15,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.MachineInfo;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -118,13 +119,15 @@ public final class Inventory {
      * belongs to another host is marked as left behind, so that its disks are preserved.
      */
     public static Change<Void> reclaim(String self, Map<String, VmRecord> records, Picture picture) {
-        return reclaim(self, records, Map.of(), picture);
+        Map<String, String> mounted = new HashMap<>();
+        records.values().forEach(vm -> vm.spec().extras().volumes().forEach(mount -> mounted.put(mount.name(), "")));
+        return reclaim(self, records, mounted, picture);
     }
 
     /**
      * Also reclaims the volumes that have moved here since the backup. Internal: not part of the supported API.
      *
-     * @param volumeIds the id of each volume that this host stores, by name
+     * @param volumeIds the id of each volume that this host stores, by name; empty for a volume without an id
      */
     public static Change<Void> reclaim(
             String self, Map<String, VmRecord> records, Map<String, String> volumeIds, Picture picture) {
@@ -151,6 +154,11 @@ public final class Inventory {
             if (movedHere && !late && !attached.contains(name)) {
                 when.add(picture.unchanged(Kind.VOLUMES, name));
                 volumes.put(name, volume.movedTo(self).withMountable(false));
+            } else if (volume.copyOn() != null && volume.isOn(self) && !volumeIds.containsKey(name)) {
+                // This host has released its copy since the backup, so the other host must never release its own.
+                when.add(picture.unchanged(Kind.VOLUMES, name));
+                String other = volume.host().equals(self) ? volume.copyOn() : volume.host();
+                volumes.put(name, volume.movedTo(other).withMountable(false));
             } else if (volume.host().equals(self) && volume.mountable() != null && !held.contains(name)) {
                 when.add(picture.unchanged(Kind.VOLUMES, name));
                 volumes.put(name, volume.withMountable(false));
@@ -179,10 +187,16 @@ public final class Inventory {
                 } else {
                     adoptDisks(record, picture, when, then);
                 }
-                record.spec()
-                        .extras()
-                        .volumes()
-                        .forEach(volume -> volumes.put(volume.name(), reclaimed(self, volume, picture, held)));
+                for (VolumeMount mount : record.spec().extras().volumes()) {
+                    VolumeEntry entry = picture.volumes().get(mount.name());
+                    when.add(picture.unchanged(Kind.VOLUMES, mount.name()));
+                    // The volume may have left with another VM. This host would create an empty one in its place.
+                    if (volumeIds.containsKey(mount.name())
+                            || entry == null
+                            || (entry.host().equals(self) && entry.copyOn() == null)) {
+                        volumes.put(mount.name(), reclaimed(self, mount, picture, held));
+                    }
+                }
             } else {
                 then.add(Kind.LEFT_BEHIND.put(LeftBehind.name(self, vm), Long.toString(record.epoch())));
             }

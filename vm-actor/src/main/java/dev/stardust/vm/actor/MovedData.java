@@ -255,10 +255,11 @@ public final class MovedData {
         }
     }
 
-    /** Returns the names and ids of this host's complete volumes. Does not block. */
+    /** Returns the names and ids of this host's complete volumes. A missing id is empty. Does not block. */
     public CompletionStage<Map<String, String>> volumeIds() {
         return host.blocking.get(() -> {
             Map<String, String> ids = host.disks.volumes().ids();
+            host.disks.volumes().names().forEach(volume -> ids.putIfAbsent(volume, ""));
             ids.keySet()
                     .removeIf(volume ->
                             MoveMark.INCOMPLETE.isSet(host.disks.volumes().folder(volume)));
