@@ -215,17 +215,19 @@ public record MigrationService(Supplier<Member> node) {
                 replyTo -> new MoveOffline(move, restarts, terms, replyTo));
     }
 
-    /** Moves a volume that no VM uses. {@code toHost} is null to let the scheduler choose. */
+    /** Moves a volume without any VM. {@code toHost} is null to let the scheduler choose. */
     public CompletionStage<Migration> moveVolume(String volume, String toHost, Terms terms, Job job) {
         return node.get().catalog().current().thenCompose(picture -> {
             MovePlan.requireMovableVolume(picture, volume);
             String target = toHost == null
-                    ? MovePlan.targetsOfVolume(HostView.of(picture), volume).get(0)
+                    ? MovePlan.targetsOfVolume(picture, HostView.of(picture), volume)
+                            .get(0)
                     : picture.hostNamed(toHost);
             OfflineMove move = OfflineMove.of(picture, List.of(), List.of(volume), target, null);
             if (target.equals(move.source())) {
                 throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " is already on " + toHost);
             }
+            MovePlan.requireTargetOfVolume(picture, volume, target);
             if (!picture.living().contains(move.source())) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,

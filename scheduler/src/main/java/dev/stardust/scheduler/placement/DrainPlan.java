@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.driver.Capability;
@@ -132,13 +133,20 @@ public final class DrainPlan {
 
     /** Returns the ids of the hosts that could take a queued or stuck volume, the best one first. */
     public List<String> targetsOf(String volume) {
-        return MovePlan.targetsOfVolume(hosts, volume);
+        return MovePlan.targetsOfVolume(picture, hosts, volume);
     }
 
     private Step volumeStep(String volume) {
         VolumeEntry entry = picture.volumes().get(volume);
         if (entry.copyOn() != null) {
-            return new Step(volume, Fate.BUSY, "", "the host is about to delete its read-only copy");
+            boolean surplus = ReadOnlyCopy.surplusHost(picture, volume).equals(Optional.of(host));
+            return new Step(
+                    volume,
+                    Fate.BUSY,
+                    "",
+                    surplus
+                            ? "the host is about to delete its read-only copy"
+                            : "two hosts have it until the move of its VMs has ended");
         }
         String reservation = MoveEntry.nameOfVolume(volume);
         if (picture.goingTo(reservation).isPresent()) {

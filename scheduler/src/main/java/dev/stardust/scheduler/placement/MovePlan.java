@@ -9,6 +9,8 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
@@ -312,17 +314,58 @@ public record MovePlan(
         return ((Decision.Placed) decision).hostId();
     }
 
-    /** Fails unless a volume can move on its own. */
+    /** Fails unless a volume can move on its own: no VM uses it, or it returns to the host of all its VMs. */
     public static void requireMovableVolume(Picture picture, String volume) {
         requireFilled(picture, volume);
         picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
         List<String> users = picture.usersOf(volume);
-        if (!users.isEmpty()) {
+        if (!users.isEmpty() && hostAwaiting(picture, volume).isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot move volume " + volume + " on its own: it is attached to " + String.join(", ", users)
                             + ". Run 'stardust migrate " + users.get(0) + "' to move them together");
         }
+    }
+
+    /** Returns the host of all VMs of a volume, if an unfinished move has taken the volume away from that host. */
+    private static Optional<String> hostAwaiting(Picture picture, String volume) {
+        List<String> users = picture.usersOf(volume);
+        return users.stream()
+                .findFirst()
+                .flatMap(vm -> picture.find(Kind.PLACEMENTS, vm))
+                .map(Placement::host)
+                .filter(host -> !OfflineMove.isOn(picture, volume, host)
+                        && ReadOnlyCopy.usersOn(picture, volume, host).equals(users));
+    }
+
+    /** Fails with CONFLICT if the VMs of a volume wait for it on a host other than the target. */
+    public static void requireTargetOfVolume(Picture picture, String volume, String target) {
+        Optional<String> required = hostAwaiting(picture, volume)
+                .filter(host -> !host.equals(target))
+                .map(picture::hostName);
+        if (required.isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot move volume " + volume + " to " + picture.hostName(target) + ": its VMs are on "
+                            + required.get() + ". Run 'stardust volume move " + volume + " --to " + required.get()
+                            + "'");
+        }
+    }
+
+    /** Like {@link #targetsOfVolume(List, String)}, but a volume that has VMs can only move to their host. */
+    public static List<String> targetsOfVolume(Picture picture, List<HostView> hosts, String volume) {
+        Optional<HostView> required = hostAwaiting(picture, volume).map(host -> HostView.find(hosts, host));
+        if (required.isEmpty()) {
+            return targetsOfVolume(hosts, volume);
+        }
+        HostView host = required.get();
+        if (host.closed().isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot move volume " + volume + ": its VMs are on " + host.name() + ", which "
+                            + host.closed().get() + ". See 'stardust node ls'");
+        }
+        return List.of(host.id());
     }
 
     /** Returns the ids of the hosts that could take a volume, starting with the one that has the fewest volumes. Fails with REFUSED if there is none. */

@@ -28,6 +28,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -246,13 +247,12 @@ public final class SnapshotDesk {
     /** Like {@link #keep}, but leaves the check for host directories to the host. */
     public CompletionStage<BaseSaver.Saved> keepToPack(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
-        // The host would save a volume that it lacks as an empty one.
-        picture.vms()
-                .get(vm)
-                .spec()
-                .extras()
-                .volumes()
-                .forEach(mount -> ReadOnlyCopy.requirePresent(picture, vm, mount, host));
+        if (how.withoutVolumes() == null) {
+            // The host would save a volume that it lacks as an empty one.
+            for (VolumeMount mount : picture.vms().get(vm).spec().extras().volumes()) {
+                ReadOnlyCopy.requirePresent(picture, vm, mount, host);
+            }
+        }
         return this.<BaseSaver.Saved>ask(
                         picture, host, "saving VM " + vm, told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {

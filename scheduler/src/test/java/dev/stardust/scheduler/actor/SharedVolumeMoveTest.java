@@ -13,7 +13,11 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.HostEntry;
@@ -206,6 +210,64 @@ final class SharedVolumeMoveTest {
         assertEquals("target", plan("a").chooseTarget(now()));
         assertEquals(List.of(), runOfflineStep("a").volumes());
         boot("a");
+    }
+
+    @Test
+    void aVolumeWhoseWriterWasRemovedReturnsOnlyToTheHostOfItsVms() {
+        addVm("a", "stopped", true);
+        addVm("writer", "running", false);
+        migrate("writer");
+        assertRefused("on its own", () -> MovePlan.requireMovableVolume(now(), "data"));
+        write(Kind.VMS.delete("writer"), Kind.PLACEMENTS.delete("writer"));
+
+        MovePlan.requireMovableVolume(now(), "data");
+        assertEquals(List.of("source"), MovePlan.targetsOfVolume(now(), HostView.of(now()), "data"));
+        assertRefused("--to source", () -> MovePlan.requireTargetOfVolume(now(), "data", "third"));
+        OfflineMove move = OfflineMove.of(now(), List.of(), List.of("data"), "source", null);
+        apply(new MoveOffline(move, Set.of(), Terms.USUAL, null).plan(now()).change());
+        apply(move.commit(now()));
+        boot("a");
+        assertRefused("on its own", () -> MovePlan.requireMovableVolume(now(), "data"));
+    }
+
+    @Test
+    void aVolumeThatADeadSourceHasNotReleasedNamesTheRemedy() {
+        addVm("a", "running", true);
+        runOfflineStep("a");
+        migrate("a");
+        write(Kind.ALIVE.delete("source"));
+        assertRefused("stardust node rm source", () -> ReadOnlyCopy.requireNone(now(), "data"));
+    }
+
+    private Change<Void> reclaim(String host, String vm, Map<String, String> storedVolumes) {
+        write(Kind.RECLAIMS.put(host, ""));
+        VmRecord record = VmRecord.of(vm, now().vms().get(vm).spec(), 2, VmState.STOPPED, "");
+        return Inventory.reclaim(host, Map.of(vm, record), storedVolumes, now());
+    }
+
+    @Test
+    void afterARecoveryTheHostThatStoresAVolumeKeepsIt() {
+        addVm("a", "stopped", true);
+        addVm("writer", "running", false);
+        Change<Void> concurrent = reclaim("source", "a", Map.of());
+        apply(reclaim("target", "writer", Map.of("data", "")));
+        apply(concurrent);
+        apply(reclaim("source", "a", Map.of()));
+        assertEquals(2, now().placed("a").epoch());
+        assertEquals("target", now().volumes().get("data").host());
+    }
+
+    @Test
+    void aRecoveryForgetsACopyThatWasReleasedAfterTheBackup() {
+        addVm("a", "running", true);
+        runOfflineStep("a");
+        migrate("a");
+        apply(reclaim("target", "a", Map.of("data", "")));
+        assertEquals("target", now().volumes().get("data").copyOn());
+
+        write(Kind.RECLAIMS.put("source", ""));
+        apply(Inventory.reclaim("source", Map.of(), Map.of(), now()));
+        assertEquals(new VolumeEntry("target", 64), now().volumes().get("data"));
     }
 
     @Test

@@ -25,15 +25,24 @@ public final class ReadOnlyCopy {
         if (entry == null || entry.copyOn() == null) {
             return;
         }
-        String target = picture.hostName(entry.copyOn());
-        List<String> waiting = usersOn(picture, volume, entry.host());
         throw new ClusterException(
                 ErrorCode.CONFLICT,
                 "cannot write to volume " + volume + " or attach it: it is moving from "
-                        + picture.hostName(entry.host()) + " to " + target + ". Wait for the move to finish"
-                        + (waiting.isEmpty()
-                                ? ""
-                                : ", or complete an interrupted move with 'stardust migrate " + waiting.get(0) + "'"));
+                        + picture.hostName(entry.host()) + " to " + picture.hostName(entry.copyOn()) + ". "
+                        + remedy(picture, volume, entry));
+    }
+
+    private static String remedy(Picture picture, String volume, VolumeEntry entry) {
+        if (!picture.living().contains(entry.host())) {
+            String source = picture.hostName(entry.host());
+            return "The move cannot finish while " + source + " is down. Start that host, or remove it with"
+                    + " 'stardust node rm " + source + "'";
+        }
+        List<String> waiting = usersOn(picture, volume, entry.host());
+        return "Wait for the move to finish"
+                + (waiting.isEmpty()
+                        ? ""
+                        : ", or complete an interrupted move with 'stardust migrate " + waiting.get(0) + "'");
     }
 
     /** Fails with CONFLICT unless a VM on this host can mount its volumes. */
