@@ -129,7 +129,7 @@ class PortableTransferTest {
         pair.cli().run("exec", "-d", "busy", "sh", "-c", writer).ok();
         JsonNode moved = migrate("busy", "--post-copy", "--bandwidth", "8MiB/s");
         JsonNode last = moved.path("rounds").get(moved.path("rounds").size() - 1);
-        assertTrue(!last.path("final").asBoolean() && last.path("sent").asLong() > 1024, moved::toString);
+        assertTrue(!last.path("final").asBoolean() && last.path("sent").asLong() > 256, moved::toString);
         assertEquals(0, moved.path("slowedPercent").asInt());
         assertEquals(pair.first().name(), pair.vm("busy").path("host").asText());
         String check = "touch /m/stop; until [ -s /m/count ]; do sleep 0.1; done; n=$(cat /m/count);"

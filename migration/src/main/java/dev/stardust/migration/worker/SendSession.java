@@ -277,6 +277,10 @@ final class SendSession {
         DirtyBitmap pending = new DirtyBitmap(memory.pages());
         resources.add(vm.claimDirtyLog());
         machine.memory().addTouched(pending);
+        if (!machine.logsByHash()) {
+            // A clone's first report has all its earlier writes, which must not count as written during the migration.
+            machine.collectDirty(pending);
+        }
         if (vm.spec().wakes()) {
             vm.addBaseData(pending);
         }
