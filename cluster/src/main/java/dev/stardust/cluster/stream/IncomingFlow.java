@@ -17,7 +17,7 @@ final class IncomingFlow implements CongestionControl {
     private static final int PROBES_PER_INTERVAL = 4;
 
     /** Added to the round-trip time before a retransmission is requested again. The sender ignores earlier requests. */
-    private static final long RETRY_MARGIN_NS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long NAK_MARGIN_NS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final int termBytes;
     private final CongestionWindow window;
@@ -79,7 +79,7 @@ final class IncomingFlow implements CongestionControl {
                 position(termId, termOffset),
                 length,
                 nowNs,
-                window.rttNs() * 5 / 4 + RETRY_MARGIN_NS,
+                window.rttNs() * 5 / 4 + NAK_MARGIN_NS,
                 (position, bytes) -> naks.send(
                         firstTermId + (int) Math.floorDiv(position, termBytes),
                         Math.floorMod(position, termBytes),

@@ -1,6 +1,8 @@
 package dev.stardust.migration.postcopy;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.stream.StreamException;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -10,7 +12,6 @@ import java.io.UncheckedIOException;
 import java.util.BitSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.agrona.concurrent.IdleStrategy;
@@ -28,7 +29,6 @@ final class PageFetcher {
     static final long SILENCE_MS = 5_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(PageFetcher.class);
-    private static final long RETRY_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     /**
      * @param session the session that the source should connect to; null if it has
@@ -77,6 +77,7 @@ final class PageFetcher {
 
     /** Returns true when the memory is complete, or false when it was stopped. */
     boolean run() throws IOException {
+        Retry reconnects = RetryPolicy.POLL.start();
         try (memory) {
             while (!stopped && !isComplete()) {
                 try (PageConnection connection = new PageConnection(streams, memory, this::stored)) {
@@ -86,7 +87,7 @@ final class PageFetcher {
                             .log("VM {}: cannot fetch its memory now, and will retry: {}", vm, Causes.text(e));
                     failing = true;
                     diskFailure = e instanceof UncheckedIOException ? e.getMessage() : diskFailure;
-                    LockSupport.parkNanos(RETRY_NS);
+                    reconnects.pause();
                 }
             }
             if (stopped) {
