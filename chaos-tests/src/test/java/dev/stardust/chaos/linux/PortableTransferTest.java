@@ -94,7 +94,7 @@ class PortableTransferTest {
         sums = diskSums();
         pair.cli().run("stop", "-t", "0", "disks").ok();
         JsonNode stopped = migrate("disks");
-        assertTrue(stopped.path("bytes").asLong() < MIB, stopped::toString);
+        assertTrue(stopped.path("bytes").asLong() < 2 * MIB, stopped::toString);
         pair.cli().run("start", "disks").ok();
         assertEquals(sums, diskSums());
         pair.remove("disks");

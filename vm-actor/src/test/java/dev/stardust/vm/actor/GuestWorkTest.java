@@ -385,6 +385,7 @@ class GuestWorkTest {
         assertFalse(fetch("s").moving());
         arrive();
         awaitResumed();
+        GuestAgentsTest.until("the session accepts input", () -> fetch("s").started());
         put("s", "accepted", true, 0);
         assertEquals("accepted", all("s", 0));
     }
