@@ -213,7 +213,7 @@ class MoveAnythingTest {
                             .path("job")
                             .asText();
             user.await("/vms/busy", "operation", "loading its memory from node-2");
-            user.type("migrate busy --to node-2").refused(4, "loading its memory");
+            user.type("migrate busy --to node-2").refused(4, "already being migrated");
 
             // The leases and the nodes' messages use TCP. Aeron gives a silent stream up after 10 s.
             String drop = "add table ip cut; add chain ip cut in { type filter hook input priority 0; };"

@@ -79,7 +79,9 @@ final class LinkedNodes {
         LinkMeter.Cost cost = meter.stop();
         Migration result = result(output);
         boolean onQemu = before.path("hypervisor").asText().startsWith("qemu");
-        long pauseUs = onQemu ? QemuPause.us(vm, sourceLogs, target) : result.pausedUs();
+        // With post-copy the target's guest starts without a handover, so no worker logs the event.
+        boolean handedOver = !List.of(options).contains("--post-copy");
+        long pauseUs = onQemu && handedOver ? QemuPause.us(vm, sourceLogs, target) : result.pausedUs();
         return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()));
     }
 
