@@ -13,6 +13,7 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.vm.worker.FileTree;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -131,11 +132,13 @@ class UpkeepTest {
                 .ok();
         assertGuestRuns("apart", "node-1");
         sent("apart", "node-2");
-        try (Stream<Path> left =
-                Files.list(cluster.nodes().member("node-1").data().resolve("moved"))) {
-            assertEquals(
-                    1, left.count(), "cached pages of removed VMs must be deleted, even if a new VM has the same name");
-        }
+        File cache = cluster.nodes().member("node-1").data().resolve("moved").toFile();
+        LocalCluster.await("the memory is cached", Operator.LIMIT_MS, () -> Stream.of(cache.list())
+                .noneMatch(name -> name.endsWith(".partial")));
+        assertEquals(
+                1,
+                cache.list().length,
+                "cached pages of removed VMs must be deleted, even if a new VM has the same name");
         operator.out("deployment rm --force moves");
 
         operator.with(

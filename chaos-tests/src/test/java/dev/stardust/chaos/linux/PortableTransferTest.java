@@ -2,7 +2,6 @@ package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -108,19 +107,25 @@ class PortableTransferTest {
     }
 
     @Test
-    void freePagesStayBehindAndPostCopyMovesAGuestThatOutrunsTheLink() throws Exception {
+    void freePagesAndCachedBlocksStayBehindAndPostCopyMovesAGuestThatOutrunsTheLink() throws Exception {
         HostDevices.assumeUserfaultfd();
-        assumeTrue(
-                Runtime.Version.parse(System.getProperty("os.version").replaceFirst("^(\\d+(\\.[1-9]\\d*)?).*", "$1"))
-                                .compareTo(Runtime.Version.parse("6.7"))
-                        >= 0,
-                "not run here: skipping free pages needs the write tracking of Linux 6.7");
         run("busy", "--memory", "256MiB", "--tmpfs", "/m");
-        pair.shell("busy", random("/m/kept", 4) + random("/m/freed", 48) + "rm /m/freed");
+        pair.shell("busy", random("/m/kept", 4) + random("/cached", 24) + random("/m/freed", 48) + "rm /m/freed");
         String kept = pair.shell("busy", "md5sum /m/kept");
-        JsonNode plain = migrate("busy", "--bandwidth", "4MiB/s");
-        assertTrue(plain.path("bytes").asLong() < 48 * MIB, "the freed file was not sent: " + plain);
+        String cached = pair.shell("busy", "md5sum </cached");
+        JsonNode plain = migrate("busy", "--bandwidth", "12MiB/s");
+        // Skipping free pages needs the write tracking of Linux 6.7.
+        long freedMib =
+                Runtime.Version.parse(System.getProperty("os.version").replaceFirst("^(\\d+(\\.[1-9]\\d*)?).*", "$1"))
+                                        .compareTo(Runtime.Version.parse("6.7"))
+                                >= 0
+                        ? 0
+                        : 48;
+        assertTrue(
+                plain.path("bytes").asLong() < (4 + 2 * 24 + freedMib) * MIB,
+                "the cached file was sent once, and the freed one not at all: " + plain);
         assertEquals(kept, pair.shell("busy", "md5sum /m/kept"));
+        assertEquals(cached, pair.shell("busy", "echo 1 >/proc/sys/vm/drop_caches; md5sum </cached"));
 
         // Rotating the file by one byte rewrites all its pages, with a result that can be checked.
         pair.shell("busy", random("/m/a", 8) + "cp /m/a /m/first");

@@ -89,6 +89,7 @@ public final class ImageExporter {
                     read(i);
                 }
                 flush();
+                file.startWriteback(manifest.offset(first), manifest.end(end - 1) - manifest.offset(first));
             }
         }
 

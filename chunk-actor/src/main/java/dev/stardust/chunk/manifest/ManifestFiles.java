@@ -26,7 +26,15 @@ public final class ManifestFiles {
 
     /** Writes the content of a manifest to a file, atomically. */
     public static void copy(ChunkTier chunks, ChunkId root, Path target) throws IOException {
-        PageRuns.materialise(fetch(chunks, root), chunks, target);
+        Manifest manifest = ManifestStore.read(root, chunks);
+        Set<ChunkId> missing = new LinkedHashSet<>();
+        for (int i = 0; i < manifest.count(); i++) {
+            if (!chunks.seemsToHave(manifest.id(i))) {
+                missing.add(manifest.id(i));
+            }
+        }
+        chunks.await(missing);
+        PageRuns.materialise(manifest, chunks, target);
     }
 
     /** Stores a file durably and returns the id of its manifest. */

@@ -24,7 +24,7 @@ public final class PageRuns {
     /** The pages between two boundaries that no chunk crosses. Internal: not part of the supported API. */
     public static final int WINDOW_PAGES = 16;
 
-    private static final int MOST_THREADS = 4;
+    private static final int MOST_THREADS = 8;
     private static final int WINDOW_BYTES = WINDOW_PAGES * PAGE_BYTES;
 
     private PageRuns() {}
@@ -117,7 +117,8 @@ public final class PageRuns {
                     NativeBuffer.copy(raw, 0, address, length);
                 };
         int threads = source instanceof ChunkTier
-                ? Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors())
+                ? Math.min(
+                        MOST_THREADS, 2 * Runtime.getRuntime().availableProcessors()) // Half of them wait for the disk.
                 : 1;
         AtomicFile.write(target, file -> new ImageExporter(checked, threads).export(manifest, file, Progress.NONE));
     }

@@ -45,6 +45,20 @@ public final class RingTier implements ChunkTier {
         return store.has(id);
     }
 
+    @Override
+    public boolean seemsToHave(ChunkId id) throws IOException {
+        return store.seemsToHave(id);
+    }
+
+    @Override
+    public void read(ChunkId id, int rawLength, long address) throws IOException {
+        try {
+            store.read(id, rawLength, address);
+        } catch (ChunkMissingException | CorruptChunkException e) {
+            ChunkTier.super.read(id, rawLength, address);
+        }
+    }
+
     /** {@inheritDoc} It fails with a {@link ChunkTransferException}, or with the store's IOException. */
     @Override
     public CompletableFuture<FetchReport> bring(Collection<ChunkId> ids) {

@@ -228,6 +228,26 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return locate(id, true);
     }
 
+    /** The position of a chunk's record. Internal: not part of the supported API. */
+    public record Place(int segment, int offset) {}
+
+    /**
+     * Like {@link #locateToKeep}, but normally reads nothing from the disk. A damaged record, or one of another chunk with
+     * the same fingerprint, is then noticed only when the chunk is read. Internal: not part of the supported API.
+     */
+    public Optional<Place> placeToKeep(ChunkId id) throws IOException {
+        long place = index.find(id, 0);
+        if (place != 0 && index.find(id, 1) == 0 && index.touch(ChunkIndex.fingerprint(id), place)) {
+            return Optional.of(new Place(ChunkIndex.segment(place), ChunkIndex.offset(place)));
+        }
+        return locateToKeep(id).map(at -> new Place(at.segment(), at.offset()));
+    }
+
+    @Override
+    public boolean seemsToHave(ChunkId id) throws IOException {
+        return placeToKeep(id).isPresent();
+    }
+
     private Optional<ChunkLocation> locate(ChunkId id, boolean keeps) throws IOException {
         enter();
         try {

@@ -17,6 +17,11 @@ public interface ChunkTier extends ChunkSource, ChunkSink, ChunkReader {
     /** Returns whether the chunk is available without fetching. If so, a running garbage collection will keep it. */
     boolean has(ChunkId id) throws IOException;
 
+    /** Like {@link #has}, but may trust an index, and so count a damaged chunk. Internal: not part of the supported API. */
+    default boolean seemsToHave(ChunkId id) throws IOException {
+        return has(id);
+    }
+
     /**
      * Fetches chunks into this tier without blocking. The stage completes when all are present. On failure, its message
      * is meant for the user, and the chunks fetched so far are kept.

@@ -22,6 +22,9 @@ interface FileAccess extends AutoCloseable {
 
     void sync() throws IOException;
 
+    /** See {@link NativeFile#startWriteback}. */
+    default void startWriteback(long position, long length) throws IOException {}
+
     void statfs(long address) throws IOException;
 
     void truncate(long size) throws IOException;

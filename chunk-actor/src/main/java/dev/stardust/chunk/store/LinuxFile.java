@@ -15,6 +15,7 @@ final class LinuxFile implements FileAccess {
     private static final int SEEK_END = 2;
     private static final int SEEK_DATA = 3;
     private static final int SEEK_HOLE = 4;
+    private static final int SYNC_FILE_RANGE_WRITE = 2;
     private static final int PUNCH_HOLE_KEEP_SIZE = 2 | 1;
     private static final int LOCK_SHARED_NOW = 1 | 4;
     private static final int LOCK_EXCLUSIVE_NOW = 2 | 4;
@@ -84,6 +85,14 @@ final class LinuxFile implements FileAccess {
     public void sync() throws IOException {
         if (Posix.LIBC.fdatasync(fd()) < 0) {
             throw new IOException("cannot sync " + path + ": " + errno().description());
+        }
+    }
+
+    @Override
+    public void startWriteback(long position, long length) throws IOException {
+        if (length > 0) {
+            Posix.LIBC.sync_file_range(
+                    fd(), position, length, SYNC_FILE_RANGE_WRITE); // The next sync reports any error.
         }
     }
 

@@ -143,6 +143,11 @@ public class NativeFile implements AutoCloseable {
         access.sync();
     }
 
+    /** Starts to write a range to the disk, so that a later {@link #sync} is short. Internal: not part of the supported API. */
+    public void startWriteback(long position, long length) throws IOException {
+        access.startWriteback(position, length);
+    }
+
     /** Writes the file system's {@code struct statfs} to {@code address}. */
     public void statfs(long address) throws IOException {
         access.statfs(address);

@@ -31,6 +31,9 @@ public interface Posix {
     @SaveError
     int fdatasync(int fd);
 
+    /** sync_file_range(2). */
+    int sync_file_range(int fd, long position, long length, int flags);
+
     @SaveError
     int ftruncate(int fd, long size);
 

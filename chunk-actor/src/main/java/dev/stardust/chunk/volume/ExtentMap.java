@@ -84,7 +84,7 @@ public final class ExtentMap implements Extents {
      * @throws ChunkMissingException if a chunk is missing
      */
     public static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, false, false);
+        write(file, manifest, root, store, false, false, false);
     }
 
     /**
@@ -92,11 +92,21 @@ public final class ExtentMap implements Extents {
      * fetched.
      */
     public static void writeArriving(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, true, false);
+        write(file, manifest, root, store, true, false, false);
     }
 
-    /** @param updatable whether locations may change later even if all chunks are present */
-    static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store, boolean arriving, boolean updatable)
+    /**
+     * @param updatable whether locations may change later even if all chunks are present
+     * @param trustsIndex whether to skip reading the header of each record; see {@link ChunkStore#placeToKeep}
+     */
+    static void write(
+            Path file,
+            Manifest manifest,
+            ChunkId root,
+            ChunkStore store,
+            boolean arriving,
+            boolean updatable,
+            boolean trustsIndex)
             throws IOException {
         int n = manifest.count();
         NativeBuffer memory = new NativeBuffer(Math.toIntExact(HEADER_BYTES + (long) n * ENTRY_BYTES));
@@ -110,7 +120,7 @@ public final class ExtentMap implements Extents {
         store.locating(() -> {
             boolean whole = true;
             for (int i = 0; i < n; i++) {
-                whole &= putEntry(b, i, manifest, store, arriving);
+                whole &= putEntry(b, i, manifest, store, arriving, trustsIndex);
             }
             b.putInt(8, whole && !updatable ? WHOLE : ARRIVING);
             b.putInt(CRC_AT, crc(b));
@@ -119,26 +129,34 @@ public final class ExtentMap implements Extents {
     }
 
     /** Returns whether the chunk is on this host. */
-    private static boolean putEntry(ByteBuffer b, int i, Manifest manifest, ChunkStore store, boolean arriving)
+    private static boolean putEntry(
+            ByteBuffer b, int i, Manifest manifest, ChunkStore store, boolean arriving, boolean trustsIndex)
             throws IOException {
         ChunkId id = manifest.id(i);
         int e = entry(i);
         b.putLong(e, manifest.offset(i));
         b.putInt(e + 8, manifest.length(i));
         id.put(b, e + ID_AT);
-        Optional<ChunkLocation> found = store.locateToKeep(id);
+        Optional<ChunkStore.Place> found =
+                trustsIndex ? store.placeToKeep(id) : checkedPlace(store, id, manifest.length(i));
         if (found.isEmpty() && arriving) {
             return false;
         }
-        ChunkLocation at = found.orElseThrow(() -> new ChunkMissingException(id));
-        if (at.rawLength() != manifest.length(i)) {
-            throw new CorruptChunkException(
-                    "chunk " + id + " has " + at.rawLength() + " bytes, the manifest says " + manifest.length(i));
-        }
+        ChunkStore.Place at = found.orElseThrow(() -> new ChunkMissingException(id));
         b.putInt(e + PLACE_AT, at.segment());
         b.putInt(e + PLACE_AT + 4, at.offset());
         b.putInt(e + HERE_AT, 1);
         return true;
+    }
+
+    private static Optional<ChunkStore.Place> checkedPlace(ChunkStore store, ChunkId id, int length)
+            throws IOException {
+        Optional<ChunkLocation> found = store.locateToKeep(id);
+        if (found.isPresent() && found.get().rawLength() != length) {
+            throw new CorruptChunkException(
+                    "chunk " + id + " has " + found.get().rawLength() + " bytes, the manifest says " + length);
+        }
+        return found.map(at -> new ChunkStore.Place(at.segment(), at.offset()));
     }
 
     /**

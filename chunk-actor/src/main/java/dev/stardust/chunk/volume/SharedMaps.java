@@ -69,11 +69,20 @@ public final class SharedMaps {
 
     /** Makes {@code link} the extent map of a manifest, durably. Only Linux hosts share maps. */
     public void link(Path link, Manifest manifest, ChunkId root) throws IOException {
+        link(link, manifest, root, false);
+    }
+
+    /** Like {@link #link}, but faster on a cold disk. For a manifest that another host has checked against its chunks. */
+    public void linkChecked(Path link, Manifest manifest, ChunkId root) throws IOException {
+        link(link, manifest, root, true);
+    }
+
+    private void link(Path link, Manifest manifest, ChunkId root, boolean trustsIndex) throws IOException {
         if (!HostSystem.IS_LINUX) {
             ExtentMap.writeArriving(link, manifest, root, store);
             return;
         }
-        publish(manifest, root);
+        publish(manifest, root, trustsIndex);
         linkPublished(link, root);
     }
 
@@ -88,12 +97,16 @@ public final class SharedMaps {
     }
 
     /** Creates or refreshes the map of a manifest. Workers prefer it to a private map of that manifest. */
-    public synchronized void publish(Manifest manifest, ChunkId root) throws IOException {
+    public void publish(Manifest manifest, ChunkId root) throws IOException {
+        publish(manifest, root, false);
+    }
+
+    private synchronized void publish(Manifest manifest, ChunkId root, boolean trustsIndex) throws IOException {
         unused.remove(root);
         open.remove(root); // Checks the file again, so that a damaged map is replaced.
         if (HostSystem.IS_LINUX && refresh(root).isEmpty()) {
             DurableFolder.create(directory(store.folder()));
-            ExtentMap.write(file(store.folder(), root), manifest, root, store, true, true);
+            ExtentMap.write(file(store.folder(), root), manifest, root, store, true, true, trustsIndex);
         }
     }
 

@@ -131,6 +131,11 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
+    public boolean isQueued(Attempt attempt) {
+        return source.isQueued(attempt);
+    }
+
+    @Override
     public boolean hasOfferedMachine(String vm) {
         return source.hasOfferedMachine(vm);
     }

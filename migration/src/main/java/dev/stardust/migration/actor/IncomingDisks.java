@@ -1,7 +1,6 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskChunks;
@@ -95,9 +94,6 @@ final class IncomingDisks {
     }
 
     String addedTo(String session) {
-        return Json.read(session, ObjectNode.class)
-                .put(FETCHED_BYTES, fetch.wireBytes())
-                .set(MigrationOps.DISK_CHUNKS, Json.tree(chunks))
-                .toString();
+        return JsonFields.with(session, Map.of(FETCHED_BYTES, fetch.wireBytes(), MigrationOps.DISK_CHUNKS, chunks));
     }
 }

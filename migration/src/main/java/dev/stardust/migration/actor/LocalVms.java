@@ -201,6 +201,7 @@ final class LocalVms {
     }
 
     private CompletionStage<VmReply> sleep(String vm, SleepRequest.Reason why) {
+        // Not ask(): writing a large guest's memory takes longer than its timeout.
         CompletableFuture<VmReply> asleep = new CompletableFuture<>();
         host.tell(new SleepRequest.Sleep(vm, why, asleep::complete));
         return asleep;

@@ -301,6 +301,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onPollProgress(PollProgress m) {
+        if (worker.isQueued(m.attempt())) {
+            progress.queued(m.attempt().id(), System.nanoTime());
+            return this;
+        }
         Run run = runs.get(m.attempt().vm());
         if (run != null && !run.hasTimeout && progress.isStalled(run.attempt, System.nanoTime())) {
             later(

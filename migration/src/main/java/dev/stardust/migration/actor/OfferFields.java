@@ -1,7 +1,6 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.volume.DiskChunks;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.worker.MigrationOps;
@@ -21,16 +20,12 @@ record OfferFields(Map<Integer, DiskChunks> diskChunks, int mibPerSecond, boolea
     }
 
     static String withChunks(String offer, JsonNode chunks) {
-        return Json.read(offer, ObjectNode.class)
-                .set(MigrationOps.DISK_CHUNKS, chunks)
-                .toString();
+        return JsonFields.with(offer, MigrationOps.DISK_CHUNKS, chunks);
     }
 
     /** A guest that is paused or was asleep needs no post-copy. */
     static String withTerms(String offer, Terms terms) {
-        return Json.read(offer, ObjectNode.class)
-                .put("mibPerSecond", terms.mibPerSecond())
-                .put("postCopy", terms.postCopy() && SuspendedOffer.in(offer).suspended() == null)
-                .toString();
+        boolean postCopy = terms.postCopy() && SuspendedOffer.in(offer).suspended() == null;
+        return JsonFields.with(offer, Map.of("mibPerSecond", terms.mibPerSecond(), "postCopy", postCopy));
     }
 }

@@ -1,7 +1,6 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
@@ -21,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -89,10 +89,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 .thenCompose(files -> open.apply(files, offer.inPlace())
                         .thenApply(session -> files.isEmpty()
                                 ? session
-                                : Json.read(session, ObjectNode.class)
-                                        .put(IN_PLACE, offer.inPlace())
-                                        .set(INDEX, Json.tree(offer.index()))
-                                        .toString()))
+                                : JsonFields.with(session, Map.of(IN_PLACE, offer.inPlace(), INDEX, offer.index()))))
                 .whenCompleteAsync((session, failure) -> delete(folder), blocking);
     }
 
@@ -129,21 +126,24 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
      * Source: caches the memory of a departed VM. It is indexed in the background, so that a migration back need not
      * wait for that.
      */
-    CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine, OfferedIndexes indexes) {
-        return left.keep(vm, machine)
-                .thenRun(() -> blocking.execute(() -> {
-                    try {
-                        Path copy = left.file(vm);
-                        if (Files.exists(copy)) {
-                            indexes.of(vm.name(), List.of(copy));
-                        }
-                    } catch (IOException e) {
-                        LOG.info(
-                                "cannot index the cached memory of VM {}; will retry when the VM returns: {}",
-                                vm.name(),
-                                e.toString());
-                    }
-                }));
+    CompletionStage<?> keep(
+            ResolvedSpec vm, RemoteMachine machine, OfferedIndexes indexes, CompletionStage<?> destroyed) {
+        return left.keepDeparting(vm, machine, destroyed).thenRun(() -> left.whenCached(vm)
+                .thenRunAsync(
+                        () -> {
+                            try {
+                                Path copy = left.file(vm);
+                                if (Files.exists(copy)) {
+                                    indexes.of(vm.name(), List.of(copy));
+                                }
+                            } catch (IOException e) {
+                                LOG.info(
+                                        "cannot index the cached memory of VM {}; will retry when the VM returns: {}",
+                                        vm.name(),
+                                        e.toString());
+                            }
+                        },
+                        blocking));
     }
 
     /**

@@ -107,6 +107,14 @@ final class ProgressTracker {
         }
     }
 
+    /** Waiting for another migration is no stall. */
+    void queued(String attempt, long nowNs) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null) {
+            page.advancedNs = nowNs;
+        }
+    }
+
     boolean isStalled(String attempt, long nowNs) {
         AttemptProgress page = pages.get(attempt);
         return page != null && nowNs - page.advancedNs > STALL_LIMIT.toNanos();

@@ -1,7 +1,6 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -139,11 +138,11 @@ final class SourceDriver {
                 });
     }
 
+    boolean isQueued(Attempt attempt) {
+        return awaitingMemory.contains(attempt);
+    }
+
     CompletionStage<RoundSoFar> soFar(Attempt attempt) {
-        if (awaitingMemory.contains(attempt)) {
-            // The count keeps changing, because waiting for another migration is no stall.
-            return CompletableFuture.completedStage(new RoundSoFar(0, System.nanoTime(), 0, 0));
-        }
         return copies.machine(attempt)
                 .request(MigrationOps.SEND_PROGRESS, Map.of(), LocalVms.QUICK)
                 .thenApply(reply -> Json.read(reply.toString(), RoundSoFar.class));
@@ -168,7 +167,9 @@ final class SourceDriver {
                 .thenCompose(tagged -> reserveMemory(attempt))
                 .thenCompose(reserved -> machine.request(
                         MigrationOps.SEND_START,
-                        new MigrationOps.SendStart(copies.aeronFolder.toString(), withEndpoint(command.session())),
+                        new MigrationOps.SendStart(
+                                copies.aeronFolder.toString(),
+                                JsonFields.with(command.session(), MigrationOps.REPLY_ENDPOINT, copies.endpoint)),
                         LocalVms.QUICK));
         if (!SuspendedOffer.in(command.session()).isPaused()) {
             started.thenRun(
@@ -180,12 +181,6 @@ final class SourceDriver {
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
-    private String withEndpoint(String session) {
-        return Json.read(session, ObjectNode.class)
-                .put(MigrationOps.REPLY_ENDPOINT, copies.endpoint)
-                .toString();
-    }
-
     /** Waits for other migrations if necessary. Fails once this one is cancelled. */
     private CompletionStage<?> reserveMemory(Attempt attempt) {
         awaitingMemory.add(attempt);
@@ -194,15 +189,9 @@ final class SourceDriver {
                 .thenCompose(guestMib -> RetryPolicy.POLL.repeatUntil(
                         Boolean::booleanValue, () -> CompletableFuture.completedStage(attempt)
                                 .thenApply(copies::machine)
-                                .thenApply(machine -> memory.reserve(machine.name(), guestMib, this::isMigrating))))
+                                .thenApply(machine -> memory.reserve(
+                                        machine.name(), guestMib, vm -> MigrationTag.isOutgoing(copies.workers, vm)))))
                 .whenComplete((reserved, failure) -> awaitingMemory.remove(attempt));
-    }
-
-    private boolean isMigrating(String vm) {
-        return copies.workers
-                .machine(vm)
-                .filter(machine -> MigrationTag.isOutgoing(machine.tag()))
-                .isPresent();
     }
 
     /** Any failure only means that more pages are sent. The list is valid only for the session that was tracking writes. */
@@ -339,12 +328,12 @@ final class SourceDriver {
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
-    private CompletionStage<?> cacheMemory(Attempt attempt) {
+    private CompletionStage<?> cacheMemory(Attempt attempt, CompletionStage<?> destroyed) {
         Optional<RemoteMachine> machine = copies.tagged(attempt);
         return copies.lookup(attempt.vm())
                 .thenCompose(record -> copies.offers.isEmpty() || machine.isEmpty() || record.isEmpty()
                         ? CompletableFuture.completedStage(null)
-                        : copies.offers.get().keep(record.get().spec(), machine.get(), copies.indexes));
+                        : copies.offers.get().keep(record.get().spec(), machine.get(), copies.indexes, destroyed));
     }
 
     CompletionStage<WorkerResult> sendRound(WorkerCommand.Round command) {
@@ -377,6 +366,9 @@ final class SourceDriver {
 
     CompletionStage<WorkerResult> discard(Attempt attempt) {
         woken.remove(attempt.vm());
-        return cacheMemory(attempt).thenCompose(kept -> copies.discard(attempt, new VmEvent.OutgoingDone()));
+        CompletableFuture<?> destroyed = new CompletableFuture<>();
+        return cacheMemory(attempt, destroyed)
+                .thenCompose(kept -> copies.discard(attempt, new VmEvent.OutgoingDone()))
+                .whenComplete((result, failure) -> destroyed.complete(null));
     }
 }

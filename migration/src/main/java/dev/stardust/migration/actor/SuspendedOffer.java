@@ -1,6 +1,5 @@
 package dev.stardust.migration.actor;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
@@ -30,10 +29,6 @@ record SuspendedOffer(VmRecord.Suspended suspended) {
     }
 
     String addedTo(String json) {
-        return suspended == null
-                ? json
-                : Json.read(json, ObjectNode.class)
-                        .<ObjectNode>setAll((ObjectNode) Json.tree(this))
-                        .toString();
+        return suspended == null ? json : JsonFields.with(json, this);
     }
 }

@@ -2,7 +2,6 @@ package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -97,8 +96,8 @@ final class TargetDriver {
                     return copies.vmHost.clearNamesake(record.name());
                 })
                 .thenCompose(cleared -> copies.offers
-                        .map(pages -> receiveWithPageReuse(pages, record, command, disks))
-                        .orElseGet(() -> incoming(record, command, disks)
+                        .map(pages -> receiveWithPageReuse(pages, record, command, disks, offer.postCopy()))
+                        .orElseGet(() -> incoming(record, command, disks, offer.postCopy())
                                 .thenCompose(machine -> receive(machine, List.of(), false))))
                 .thenApply(session -> disks.map(ready -> ready.addedTo(session)).orElse(session))
                 .thenCompose(session -> offer.postCopy()
@@ -111,40 +110,43 @@ final class TargetDriver {
     /** There is no handover, so that the source never resumes a guest that has run here. */
     private String startPostCopy(Attempt attempt, VmRecord record, String session) {
         var unused = copies.postCopies.orElseThrow().of(attempt).orElseThrow();
-        return Json.read(session, ObjectNode.class)
-                .put(MigrationOps.TAKES_OVER, false)
-                .put(MigrationOps.POST_COPY_PAGES, PostCopyMemory.piecePages(record.spec()))
-                .toString();
+        return JsonFields.with(
+                session,
+                Map.of(
+                        MigrationOps.TAKES_OVER,
+                        false,
+                        MigrationOps.POST_COPY_PAGES,
+                        PostCopyMemory.piecePages(record.spec())));
     }
 
     /** A handover would resume the guest. */
     private static String forPausedGuest(SuspendedOffer state, String session) {
-        return state.addedTo(Json.read(session, ObjectNode.class)
-                .put(MigrationOps.TAKES_OVER, false)
-                .toString());
+        return state.addedTo(JsonFields.with(session, MigrationOps.TAKES_OVER, false));
     }
 
     private CompletionStage<String> receiveWithPageReuse(
-            PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command, Optional<IncomingDisks> disks) {
-        CompletionStage<PageOffers.Offer> gathered = pages.gather(
-                record.spec(), copies.indexes, !OfferFields.in(command.spec()).postCopy());
-        return incoming(record, command, disks)
+            PageOffers pages,
+            VmRecord record,
+            WorkerCommand.PrepareIncoming command,
+            Optional<IncomingDisks> disks,
+            boolean postCopy) {
+        CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec(), copies.indexes, !postCopy);
+        return incoming(record, command, disks, postCopy)
                 .thenCompose(machine -> gathered.thenCompose(
                         offer -> pages.receive(offer, machine, (known, inPlace) -> receive(machine, known, inPlace))))
                 .whenComplete((session, failure) -> gathered.thenAccept(pages::forget));
     }
 
     private CompletionStage<RemoteMachine> incoming(
-            VmRecord record, WorkerCommand.PrepareIncoming command, Optional<IncomingDisks> disks) {
+            VmRecord record, WorkerCommand.PrepareIncoming command, Optional<IncomingDisks> disks, boolean postCopy) {
         String tag = MigrationTag.incoming(Json.write(command.attempt()));
         return copies.vmHost
                 .save(record)
+                .thenRun(() -> copies.vmHost.expect(record, postCopy))
                 .thenCompose(saved -> withDisks(disks, incoming -> incoming::fetch))
                 .thenCompose(fetched -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(made -> withDisks(disks, incoming -> incoming::fill))
-                .thenCompose(filled -> OfferFields.in(command.spec()).postCopy()
-                        ? incomingByPostCopy(record, tag)
-                        : copies.vmHost.incoming(record, tag))
+                .thenCompose(filled -> postCopy ? incomingByPostCopy(record, tag) : copies.vmHost.incoming(record, tag))
                 .thenCompose(machine -> copies.adopt(record, machine).thenApply(in -> machine));
     }
 
@@ -175,9 +177,8 @@ final class TargetDriver {
                         new MigrationOps.ReceiveStart(
                                 copies.aeronFolder.toString(), copies.endpoint, copies.encrypts, known, inPlace),
                         LocalVms.QUICK)
-                .thenApply(reply -> Json.read(reply.path("session").asText(), ObjectNode.class)
-                        .put(MigrationOps.TAKES_OVER, copies.takesOver.getAsBoolean())
-                        .toString());
+                .thenApply(reply -> JsonFields.with(
+                        reply.path("session").asText(), MigrationOps.TAKES_OVER, copies.takesOver.getAsBoolean()));
     }
 
     CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {

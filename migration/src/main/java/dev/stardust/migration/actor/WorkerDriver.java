@@ -32,6 +32,11 @@ public interface WorkerDriver {
         return true;
     }
 
+    /** Returns whether an outgoing migration waits for others to release memory. Internal: not part of the supported API. */
+    default boolean isQueued(Attempt attempt) {
+        return false;
+    }
+
     /** Limits the bandwidth of an outgoing migration's rounds. */
     default CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
         return CompletableFuture.failedStage(

@@ -1,5 +1,6 @@
 package dev.stardust.migration.disk;
 
+import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.migration.page.PageStreamTarget;
@@ -10,9 +11,18 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Applies the blocks of a page stream to the target's disks. Not thread-safe. */
+/** Applies the blocks of a page stream to the target's disks, at the latest by the end of the round. Not thread-safe. */
 public final class BlockReceiver implements PageStreamTarget {
+    private static final int RUN_BLOCKS = 64;
+
     private final MachineDisk[] disks;
+
+    /** Consecutive blocks that are not written yet. One long write costs far less than many short ones. */
+    private final NativeBuffer run = new NativeBuffer(RUN_BLOCKS * DeltaVolume.BLOCK_BYTES);
+
+    private int runDisk;
+    private long runStart;
+    private int runBlocks;
 
     /** By disk. Each revert syncs the disk, so they wait for the end of the round. */
     private final Map<Integer, BitSet> reverted = new HashMap<>();
@@ -33,9 +43,29 @@ public final class BlockReceiver implements PageStreamTarget {
     @Override
     public void block(int disk, long block, long address) {
         try {
-            disks[disk].writeBlock(block, address);
+            boolean plain = (block + 1) * DeltaVolume.BLOCK_BYTES <= disks[disk].sizeBytes()
+                    && !NativeBuffer.isZero(address, DeltaVolume.BLOCK_BYTES);
+            if (!plain || disk != runDisk || block != runStart + runBlocks || runBlocks == RUN_BLOCKS) {
+                writeRun();
+                runDisk = disk;
+                runStart = block;
+            }
+            if (plain) {
+                NativeBuffer.copy(
+                        address, run.address() + (long) runBlocks++ * DeltaVolume.BLOCK_BYTES, DeltaVolume.BLOCK_BYTES);
+            } else {
+                disks[disk].writeBlock(block, address);
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);
+        }
+    }
+
+    private void writeRun() throws IOException {
+        if (runBlocks > 0) {
+            disks[runDisk].write(
+                    runStart * DeltaVolume.BLOCK_BYTES, run.address(), runBlocks * DeltaVolume.BLOCK_BYTES);
+            runBlocks = 0;
         }
     }
 
@@ -43,6 +73,7 @@ public final class BlockReceiver implements PageStreamTarget {
     public void hole(int disk, long first, long count) {
         long offset = first * DeltaVolume.BLOCK_BYTES;
         try {
+            writeRun();
             disks[disk].zero(offset, Math.min(count * DeltaVolume.BLOCK_BYTES, disks[disk].sizeBytes() - offset));
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);
@@ -55,6 +86,7 @@ public final class BlockReceiver implements PageStreamTarget {
     }
 
     public void endRound() throws IOException {
+        writeRun();
         for (Map.Entry<Integer, BitSet> blocks : reverted.entrySet()) {
             disks[blocks.getKey()].transfer().revert(blocks.getValue());
         }

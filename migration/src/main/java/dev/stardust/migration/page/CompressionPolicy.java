@@ -15,10 +15,14 @@ final class CompressionPolicy {
     /** A difference in speed below this factor counts as noise. */
     private static final double MARGIN = 1.1;
 
+    private static final int FIRST_REST = 2;
     private static final int LONGEST_REST = 64;
 
     /** After this many intervals in which the link was mostly idle, it is measured again. It may have become faster. */
     private static final int LINK_CHECK_INTERVALS = 20;
+
+    /** Compression survives slow intervals for as long as it has recently saved time, but at most this much. */
+    private static final long MAX_SAVED_NS = 10 * INTERVAL_NS;
 
     private final double parallelism;
     private boolean compresses;
@@ -34,7 +38,9 @@ final class CompressionPolicy {
     /** The intervals until compression is tried again, and their number after the next failed attempt. */
     private int rest;
 
-    private int nextRest = 2;
+    private int nextRest = FIRST_REST;
+
+    private double savedNs;
 
     private int unblocked;
 
@@ -78,7 +84,7 @@ final class CompressionPolicy {
         blockedNs += linkNs;
         long elapsedNs = nowNs - startNs;
         if (elapsedNs >= INTERVAL_NS) {
-            decide((double) bytes / elapsedNs, 2 * blockedNs > elapsedNs);
+            decide(elapsedNs);
             startInterval(nowNs);
         }
     }
@@ -101,10 +107,15 @@ final class CompressionPolicy {
         blockedNs = 0;
     }
 
-    private void decide(double speed, boolean linkIsLimit) {
+    private void decide(long elapsedNs) {
+        double speed = (double) bytes / elapsedNs;
+        boolean linkIsLimit = 2 * blockedNs > elapsedNs;
         if (compresses) {
+            double balanceNs = savedNs + bytes * MARGIN / plainSpeed - elapsedNs;
+            savedNs = Math.max(0, Math.min(MAX_SAVED_NS, balanceNs));
+            nextRest = balanceNs >= MAX_SAVED_NS ? FIRST_REST : nextRest;
             // The link or the data may have changed instead, so the next interval measures the link again.
-            rejectedSpeed = speed * MARGIN < plainSpeed ? speed : 0;
+            rejectedSpeed = balanceNs < 0 ? speed : 0;
             unblocked = linkIsLimit ? 0 : unblocked + 1;
             compresses = rejectedSpeed == 0 && unblocked < LINK_CHECK_INTERVALS;
             return;

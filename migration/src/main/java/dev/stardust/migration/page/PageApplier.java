@@ -5,6 +5,7 @@ import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_ZSTD;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK_AS_PAGE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_DATA;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_HOLE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_REVERT;
@@ -158,13 +159,18 @@ public final class PageApplier implements AutoCloseable {
             int first = (int) frame.first(i);
             int run = (int) frame.run(i);
             int kind = frame.kind(i);
-            received[kind == KIND_XOR ? KIND_DATA : kind] += run;
+            received[kind == KIND_XOR ? KIND_DATA : kind == KIND_BLOCK_AS_PAGE ? KIND_BLOCK : kind] += run;
             switch (kind) {
                 case KIND_REVERT -> disks.revert(frame.disk(i), first, run);
                 case KIND_HOLE -> disks.hole(frame.disk(i), first, run);
                 case KIND_ZERO -> clear(first, run);
                 case KIND_BASE -> put(base.page(first), first, run);
                 case KIND_SAME_AS -> copy(frame.disk(i), (int) frame.source(i), first, run);
+                case KIND_BLOCK_AS_PAGE -> {
+                    for (int n = 0; n < run; n++) {
+                        disks.block(frame.disk(i), first + n, memory.page((int) frame.source(i) + n));
+                    }
+                }
                 case KIND_DATA, KIND_XOR -> {
                     for (int n = 0; n < run; n++) {
                         long page = unpackedAddress + (long) n * Pages.SIZE;
@@ -238,10 +244,10 @@ public final class PageApplier implements AutoCloseable {
             long first = frame.first(i);
             long run = frame.run(i);
             long source = frame.source(i);
-            if (kind < KIND_DATA || kind > KIND_HOLE || run == 0 || !frame.reservedIsZero(i)) {
+            if (kind < KIND_DATA || kind > KIND_BLOCK_AS_PAGE || run == 0 || !frame.reservedIsZero(i)) {
                 throw new PageFrameException("page frame entry " + i + " is empty or has unknown kind " + kind);
             }
-            if (kind == KIND_BLOCK || kind == KIND_REVERT || kind == KIND_HOLE) {
+            if (kind == KIND_BLOCK || kind == KIND_BLOCK_AS_PAGE || kind == KIND_REVERT || kind == KIND_HOLE) {
                 int disk = frame.disk(i);
                 if (disk >= diskBlocks.length || first + run > diskBlocks[disk]) {
                     throw new PageFrameException(
@@ -251,7 +257,8 @@ public final class PageApplier implements AutoCloseable {
                 throw new PageFrameException(
                         "page frame entry " + i + ": pages " + first + "+" + run + " outside of memory");
             }
-            if (kind == KIND_SAME_AS ? source + run > sources.get(frame.disk(i)).pages() : source != 0) {
+            PageRange from = kind == KIND_SAME_AS ? sources.get(frame.disk(i)) : memory;
+            if (PageFrameFlyweight.hasSource(kind) ? source + run > from.pages() : source != 0) {
                 throw new PageFrameException("page frame entry " + i + ": invalid source pages " + source + "+" + run);
             }
             if (kind == KIND_BASE && base == null) {

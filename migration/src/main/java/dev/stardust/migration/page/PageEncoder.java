@@ -4,6 +4,7 @@ import static dev.stardust.migration.page.PageFrameFlyweight.ENTRY_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
+import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK_AS_PAGE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_DATA;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_HOLE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_REVERT;
@@ -75,6 +76,7 @@ public final class PageEncoder implements AutoCloseable {
     private PageDifferences differences;
 
     private BooleanSupplier wantsDifferences = () -> false;
+    private boolean refersToPages;
     private boolean firstRound = true;
 
     private PageHasher hasher;
@@ -248,6 +250,11 @@ public final class PageEncoder implements AutoCloseable {
         wantsDifferences = wanted;
     }
 
+    /** Sends a disk block as a reference if a page that was sent has the same content, as the guest's page cache often has. Internal: not part of the supported API. */
+    public void sendBlocksAsPages() {
+        refersToPages = true;
+    }
+
     /** Counts pages that still have their initial content on both sides, and so need no entry. */
     public void untouched(long pages) {
         scanned += pages;
@@ -313,14 +320,25 @@ public final class PageEncoder implements AutoCloseable {
         }
         decide();
         long copy = stagingAddress + (long) staged * Pages.SIZE;
-        masks[staged++] = LinePacking.copy(address, copy);
-        decided++;
+        long mask = LinePacking.copy(address, copy);
         countTaken();
         blocks++;
-        entry(KIND_BLOCK, disk, (int) block, 0);
-        if (decided == slots || entriesRunOut()) {
+        int page = refersToPages && mask != 0 ? findOnTarget(copy) : -1;
+        if (page >= 0) {
+            entry(KIND_BLOCK_AS_PAGE, disk, (int) block, page);
+        } else {
+            masks[staged++] = mask;
+            decided++;
+            entry(KIND_BLOCK, disk, (int) block, 0);
+        }
+        if (decided == slots || named >= NAMED_PER_FRAME || entriesRunOut()) {
             flush();
         }
+    }
+
+    private int findOnTarget(long content) {
+        hasher.hash(content, 1, hashesAddress);
+        return target.find(hashesAddress);
     }
 
     /** Encodes blocks of zeros. Only for a target that starts the disk from the source's chunks. */
@@ -491,7 +509,7 @@ public final class PageEncoder implements AutoCloseable {
                 && kind == lastKind
                 && disk == lastDisk
                 && first == lastNext
-                && (kind != KIND_SAME_AS || source == lastNextSource);
+                && (!PageFrameFlyweight.hasSource(kind) || source == lastNextSource);
         if (follows) {
             frame.growEntry(entries - 1);
         } else {

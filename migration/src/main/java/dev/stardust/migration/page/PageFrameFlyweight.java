@@ -84,6 +84,9 @@ final class PageFrameFlyweight {
     /** The blocks of a disk are zero. */
     static final int KIND_HOLE = 8;
 
+    /** The blocks of a disk are copies of pages of the target's memory. */
+    static final int KIND_BLOCK_AS_PAGE = 9;
+
     static final int ROUND_END_LENGTH = 56;
     static final int STATE_PREFIX_LENGTH = 8;
 
@@ -201,6 +204,11 @@ final class PageFrameFlyweight {
         if (type() != TYPE_PAGES && (entries != 0 || flags() != 0)) {
             throw new PageFrameException("a frame of type " + type() + " must not have entries or flags");
         }
+    }
+
+    /** Whether an entry of this kind names the pages that it copies. */
+    static boolean hasSource(int kind) {
+        return kind == KIND_SAME_AS || kind == KIND_BLOCK_AS_PAGE;
     }
 
     /** Returns the type of the frame at an offset of another buffer. */

@@ -107,6 +107,9 @@ public final class MigrationOps {
     /** A session field: the target's worker accepts a page as its difference to the page that it has. */
     static final String DIFFERENCES = "differences";
 
+    /** A session field: see {@link SessionFields#blocksAsPages}. */
+    static final String BLOCKS_AS_PAGES = "blocksAsPages";
+
     // Session fields that the target's worker sets: see SessionFields.
     static final String COMPRESSED_STATE = "compressedState";
     static final String HASHED_DISKS = "hashedDisks";

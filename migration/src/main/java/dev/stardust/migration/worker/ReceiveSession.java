@@ -128,6 +128,7 @@ final class ReceiveSession {
             guest.hashedDisks().forEach(session.putArray(MigrationOps.HASHED_DISKS)::add);
             opened.complete(new MigrationOps.Opened(session.put(MigrationOps.LOG_TIMES, true)
                     .put(MigrationOps.DIFFERENCES, true)
+                    .put(MigrationOps.BLOCKS_AS_PAGES, true)
                     .put(MigrationOps.COMPRESSED_STATE, true)
                     .toString()));
             receive(guest);

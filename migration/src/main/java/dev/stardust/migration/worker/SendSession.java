@@ -60,6 +60,9 @@ final class SendSession {
      */
     private static final long LIVENESS_CHECK_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
+    /** See {@link #sendFirstRound}. */
+    private static final int MAX_BLOCKS_PER_PAGE = 2;
+
     private final HostedMachine vm;
     private final LocalMachine machine;
     private final String session;
@@ -269,6 +272,9 @@ final class SendSession {
         if (target.differences()) {
             encoder.sendDifferences(frames::isCompressing);
         }
+        if (target.blocksAsPages()) {
+            encoder.sendBlocksAsPages();
+        }
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
         if (target.logTimes()) {
             logTimes = resources.add(
@@ -372,11 +378,23 @@ final class SendSession {
         pages.sendDirty();
     }
 
-    /** The disks go first, so that the guest has less time to change the pages that were sent. */
+    /**
+     * The memory goes first, so that the blocks in the guest's page cache need not be sent again. Much larger disks go
+     * first, because the guest would meanwhile change the pages that were sent.
+     */
     private void sendFirstRound() throws IOException {
-        meter = new RoundMeter(1, pages.unsent().cardinality() + disks.collect(), encoder::taken);
+        long pageCount = pages.unsent().cardinality();
+        long blockCount = disks.collect();
+        meter = new RoundMeter(1, pageCount + blockCount, encoder::taken);
+        boolean memoryFirst =
+                target.blocksAsPages() && !pages.isPostCopy() && blockCount <= MAX_BLOCKS_PER_PAGE * pageCount;
+        if (memoryFirst) {
+            pages.sendFirstRound();
+        }
         disks.send(encoder, target.hashedDisks(), targetBlocks);
-        pages.sendFirstRound();
+        if (!memoryFirst) {
+            pages.sendFirstRound();
+        }
         encoder.endPages();
     }
 

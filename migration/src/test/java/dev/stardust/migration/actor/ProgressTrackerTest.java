@@ -19,5 +19,9 @@ final class ProgressTrackerTest {
         assertTrue(tracker.isStalled("m", limitNs));
         tracker.roundProgress("m", new RoundSoFar(1, 6, 10, 3));
         assertFalse(tracker.isStalled("m", limitNs));
+
+        long laterNs = limitNs + ProgressTracker.STALL_LIMIT.toNanos();
+        tracker.queued("m", laterNs);
+        assertFalse(tracker.isStalled("m", laterNs));
     }
 }

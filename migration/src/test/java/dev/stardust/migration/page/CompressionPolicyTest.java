@@ -64,6 +64,17 @@ final class CompressionPolicyTest {
     }
 
     @Test
+    void keepsCompressingThroughAStallOfTheTarget() {
+        send(100, 2_000, 1_000);
+        for (int stall = 0; stall < 5; stall++) {
+            nowNs += 3 * CompressionPolicy.INTERVAL_NS;
+            policy.sent(FRAME_BYTES, 3 * CompressionPolicy.INTERVAL_NS, nowNs);
+            assertTrue(policy.compresses(), "after stall " + stall);
+            send(100, 2_000, 1_000);
+        }
+    }
+
+    @Test
     void followsALinkThatSlowsDown() {
         send(900, 5_000, 1_000);
         assertTrue(send(100, 5_000, 1_000) > 0.95);

@@ -116,6 +116,33 @@ final class PageFrameTest {
                 frames);
     }
 
+    @Example
+    void goldenBlockAsPage() {
+        TestPages source = new TestPages(3);
+        source.buffer.putByte(2 * Pages.SIZE, (byte) 1);
+        List<byte[]> frames = new ArrayList<>();
+        try (PageEncoder encoder = new PageEncoder(
+                source.range,
+                null,
+                Blake3::hashPages,
+                PageCompression.LINES,
+                PageEncoder.MAX_FRAME_BYTES,
+                (buffer, offset, length) -> {
+                    frames.add(new byte[length]);
+                    buffer.getBytes(offset, frames.get(frames.size() - 1));
+                })) {
+            encoder.sendBlocksAsPages();
+            encoder.page(2);
+            encoder.flushBlocks();
+            encoder.block(1, 7, source.range.page(2));
+            encoder.flushBlocks();
+        }
+        assertEquals(
+                "5344504601010000" + "0100000000000000" + "01000000" + "00000000" + "00000000" + "CRC" + "09010000"
+                        + "07000000" + "01000000" + "02000000",
+                withoutChecksum(frames.get(1), "CRC"));
+    }
+
     @Property(tries = 200, seed = "1")
     void aChangedByteIsNoticedAndNothingIsApplied(@ForAll long seed, @ForAll PageCompression compression) {
         Random random = new Random(seed);
@@ -229,7 +256,7 @@ final class PageFrameTest {
         Arbitrary<Integer> runs =
                 Arbitraries.oneOf(Arbitraries.of(1, 1, 1, 2), Arbitraries.of(0, PAGES, -1, Integer.MAX_VALUE));
         return Combinators.combine(
-                        Arbitraries.integers().between(0, 6),
+                        Arbitraries.of(0, 1, 2, 3, 4, 5, 6, 9, 10),
                         Arbitraries.of(0, 0, 0, 1, 255),
                         numbers,
                         runs,

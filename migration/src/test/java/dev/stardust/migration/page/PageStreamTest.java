@@ -1,5 +1,6 @@
 package dev.stardust.migration.page;
 
+import java.util.Arrays;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -26,6 +27,7 @@ final class PageStreamTest {
             @ForAll @IntRange(min = 1, max = 300) int pages,
             @ForAll boolean withBase,
             @ForAll boolean withDifferences,
+            @ForAll boolean withBlocksAsPages,
             @ForAll PageCompression compression,
             @ForAll @IntRange(min = PageEncoder.MIN_FRAME_BYTES, max = PageEncoder.MAX_FRAME_BYTES + 1_000)
                     int maxFrameBytes) {
@@ -63,6 +65,9 @@ final class PageStreamTest {
             if (withDifferences) {
                 encoder.sendDifferences(() -> random.nextInt(4) > 0);
             }
+            if (withBlocksAsPages) {
+                encoder.sendBlocksAsPages();
+            }
             for (int i = random.nextInt(2 * pages); i > 0; i--) {
                 source.write(random, random.nextInt(pages), base);
             }
@@ -77,6 +82,9 @@ final class PageStreamTest {
                 for (int i = 0; i < blocks; i++) {
                     int block = random.nextInt(DISK_BLOCKS);
                     sourceDisk.write(random, block, null);
+                    if (random.nextBoolean()) {
+                        Pages.copy(source.range.page(random.nextInt(pages)), sourceDisk.range.page(block));
+                    }
                     encoder.block(1, block, sourceDisk.range.page(block));
                 }
                 byte[] state = new byte[round == rounds ? random.nextInt(500_000) : 0];
@@ -115,6 +123,41 @@ final class PageStreamTest {
         RoundCounts empty = firstRound(new TestPages(1_000), null);
         assertEquals(1_000, empty.zeroPages());
         assertTrue(empty.wireBytes() < 100, "an empty memory sent " + empty.wireBytes());
+    }
+
+    @Example
+    void aBlockThatEqualsASentPageIsSentAsAReference() {
+        int pages = 1024; // The table of hashes is lossy when the memory is full.
+        TestPages source = new TestPages(pages);
+        byte[] content = new byte[DISK_BLOCKS * Pages.SIZE];
+        new Random(1).nextBytes(content);
+        source.buffer.putBytes(0, content);
+        TestPages disk = new TestPages(DISK_BLOCKS);
+        DirtyBitmap all = new DirtyBitmap(pages);
+        all.setAll();
+        try (PageApplier applier = new PageApplier(
+                        new TestPages(pages).range,
+                        null,
+                        new long[] {DISK_BLOCKS},
+                        (number, block, address) -> Pages.copy(address, disk.range.page((int) block)));
+                PageEncoder encoder = new PageEncoder(
+                        source.range,
+                        null,
+                        Blake3::hashPages,
+                        PageCompression.LINES,
+                        PageEncoder.MAX_FRAME_BYTES,
+                        applier::apply)) {
+            encoder.sendBlocksAsPages();
+            encoder.pages(all);
+            encoder.endRound(1, false);
+            source.buffer.putByte(0, (byte) ~content[0]); // The target's page has the old content.
+            for (int block = 0; block < DISK_BLOCKS; block++) {
+                encoder.block(0, block, source.range.page(block));
+            }
+            long bytes = encoder.endRound(2, true).wireBytes();
+            assertTrue(bytes > Pages.SIZE && bytes < 3 * Pages.SIZE, "sent " + bytes);
+        }
+        assertArrayEquals(Arrays.copyOf(source.all(), content.length), disk.all());
     }
 
     @Example

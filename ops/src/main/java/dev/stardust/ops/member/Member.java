@@ -286,10 +286,7 @@ public final class Member implements AutoCloseable {
     /** Returns the VMs that are migrating away from this host. */
     List<String> outgoingVms() {
         return vms.workers().vms().stream()
-                .filter(vm -> vms.workers()
-                        .machine(vm)
-                        .filter(machine -> MigrationTag.isOutgoing(machine.tag()))
-                        .isPresent())
+                .filter(vm -> MigrationTag.isOutgoing(vms.workers(), vm))
                 .toList();
     }
 

@@ -124,13 +124,7 @@ final class GroupMove {
     }
 
     private Stream<String> remaining(Picture picture) {
-        return first.vms().stream().filter(each -> isOn(picture, each, source));
-    }
-
-    private static boolean isOn(Picture picture, String vm, String host) {
-        return picture.find(Kind.PLACEMENTS, vm)
-                .filter(place -> place.host().equals(host))
-                .isPresent();
+        return first.vms().stream().filter(each -> picture.isOn(each, source));
     }
 
     /** Lets the user write to the volumes as soon as the command returns. A late release is no failure of the move. */
@@ -147,7 +141,7 @@ final class GroupMove {
     private CompletionStage<Void> explainRemainder(Throwable failure) {
         Picture picture = member.catalog().now();
         List<String> moved =
-                first.vms().stream().filter(each -> isOn(picture, each, target)).toList();
+                first.vms().stream().filter(each -> picture.isOn(each, target)).toList();
         Optional<String> next = remaining(picture).findFirst();
         if (moved.isEmpty() || next.isEmpty()) {
             return CompletableFuture.failedStage(failure);
@@ -182,14 +176,10 @@ final class GroupMove {
                                 "VM " + vm + " has moved to " + targetName
                                         + ", but is not ready there yet: see 'stardust ps'");
                     }
-                    for (String each : restarted) {
-                        if (views.containsKey(each) && views.get(each).in(VmState.FAILED)) {
-                            throw new ClusterException(
-                                    ErrorCode.INTERNAL,
-                                    "VM " + each + " has moved to " + targetName + ", but failed there: "
-                                            + views.get(each).reason());
-                        }
-                    }
+                    restarted.stream()
+                            .map(views::get)
+                            .filter(Objects::nonNull)
+                            .forEach(view -> MigrationService.requireNotFailed(view, targetName));
                     return views.containsKey(vm) ? views.get(vm).state() : VmState.GONE.label();
                 });
     }

@@ -192,12 +192,16 @@ public record MigrationService(Supplier<Member> node) {
                                 "VM " + vm + " has left " + targetName
                                         + " or was removed while it fetched its memory: see 'stardust ps'");
                     }
-                    if (view.in(VmState.FAILED)) {
-                        throw new ClusterException(
-                                ErrorCode.INTERNAL,
-                                "VM " + vm + " has moved to " + targetName + ", but failed there: " + view.reason());
-                    }
+                    requireNotFailed(view, targetName);
                 });
+    }
+
+    static void requireNotFailed(VmView moved, String targetName) {
+        if (moved.in(VmState.FAILED)) {
+            throw new ClusterException(
+                    ErrorCode.INTERNAL,
+                    "VM " + moved.name() + " has moved to " + targetName + ", but failed there: " + moved.reason());
+        }
     }
 
     /** @param name the VM or the volume that progress and errors name */

@@ -82,7 +82,7 @@ public final class ChunkFetch {
                 long bytes = 0;
                 for (int i = first; i < Math.min(manifest.count(), first + batchChunks); i++) {
                     bytes += manifest.length(i);
-                    if (!chunks.store().has(manifest.id(i)) && !recover(manifest, i, earlier, content)) {
+                    if (!chunks.store().seemsToHave(manifest.id(i)) && !recover(manifest, i, earlier, content)) {
                         missing.add(manifest.id(i));
                     }
                 }

@@ -51,6 +51,8 @@ public final class KeptDisks implements AutoCloseable {
     /** Sending less than this is faster than comparing it. */
     private static final long MIN_BYTES = 1 << 20;
 
+    private static final Pattern FILE_NAME = Pattern.compile("(.+)\\.(volume|[0-9]{1,3})\\.[0-9a-f]+");
+
     private final Path directory;
     private final Supplier<Picture> cluster;
     private final Lane cleaner = Background.shared().lane("kept-disks");
@@ -80,8 +82,7 @@ public final class KeptDisks implements AutoCloseable {
 
     private boolean hasOwner(Path file) {
         String name = file.getFileName().toString();
-        Matcher parts =
-                Pattern.compile("(.+)\\.(volume|[0-9]{1,3})\\.[0-9a-f]+").matcher(name);
+        Matcher parts = FILE_NAME.matcher(name);
         return parts.matches()
                 && fileName(
                                 parts.group(2).equals("volume")

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.worker.MemoryLocation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -39,6 +40,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,7 +61,7 @@ public final class LeftMemories implements AutoCloseable {
 
     private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
 
-    /** Size limit, because a migration finishes only after the memory is written to the cache. */
+    /** Size limit, because the host frees the memory only after it is written to the cache. */
     private static final int LARGEST_MIB = 4096;
 
     /** Copying a larger running VM would take more time than it saves. */
@@ -76,6 +78,8 @@ public final class LeftMemories implements AutoCloseable {
     /** Name of the link to a VM's own cached memory. Files with this extension are counted as guest memory. */
     private static final String OWN = "own.mem";
 
+    private static final String PARTIAL = ".partial";
+
     private final Path folder;
     private final Path records;
 
@@ -83,6 +87,8 @@ public final class LeftMemories implements AutoCloseable {
     private final Catalog catalog;
     private final LocalVmHost host;
     private final Map<String, CompletableFuture<?>> borrowing = new ConcurrentHashMap<>();
+    /** The copies that are being written, by their temporary file. */
+    private final Map<Path, CompletableFuture<?>> copying = new ConcurrentHashMap<>();
     /** The files that this process has synced, with their modification times. */
     private final Map<Path, FileTime> synced = new ConcurrentHashMap<>();
     /** The files that workers of other VMs have had access to, and could still write to. */
@@ -141,24 +147,86 @@ public final class LeftMemories implements AutoCloseable {
      * The copy of a running machine is not consistent. Never fails.
      */
     public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
-        Path written = host.folder(vm.name()).resolve("left");
+        return ifCacheable(vm, () -> copyInWorker(vm, machine));
+    }
+
+    /**
+     * Like {@link #keep}, but completes as soon as the machine may be destroyed. The copy is ready at {@link
+     * #whenCached}. Internal: not part of the supported API.
+     *
+     * @param destroyed must complete; the copy waits for it, so that it does not delay the end of the migration
+     */
+    public CompletionStage<?> keepDeparting(ResolvedSpec vm, RemoteMachine machine, CompletionStage<?> destroyed) {
+        return ifCacheable(vm, () -> machine.locateMemory()
+                .thenCompose(
+                        location -> host.blocking().get(() -> startCopy(vm, machine.workerPid(), location, destroyed)))
+                .exceptionally(ofOlderWorker -> false)
+                .thenCompose(started -> started
+                        ? CompletableFuture.completedStage(null)
+                        : copyInWorker(vm, machine).thenAccept(kept -> {})));
+    }
+
+    /** Completes when no copy of the VM's memory is being written. Never fails. Internal: not part of the supported API. */
+    public CompletionStage<?> whenCached(ResolvedSpec vm) {
+        return copying.getOrDefault(partial(file(vm)), CompletableFuture.completedFuture(null));
+    }
+
+    private CompletionStage<?> ifCacheable(ResolvedSpec vm, Supplier<CompletionStage<?>> copy) {
         return host.blocking()
                 .get(() -> Keyring.of(folder).isEmpty()
                         && !hasSecrets(vm)
                         && vm.memoryMib() <= LARGEST_MIB
                         && (long) vm.memoryMib() << 20 <= capacity())
-                .thenCompose(fits -> !fits
-                        ? CompletableFuture.completedStage(null)
-                        : machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
-                                .thenCompose(
-                                        done -> host.blocking().get(() -> add(written.resolve(BaseExport.MEMORY), vm))))
+                .thenCompose(fits -> fits ? copy.get().thenAccept(done -> {}) : CompletableFuture.completedStage(null))
                 .exceptionally(failure -> {
-                    LOG.info(
-                            "cannot cache the memory of VM {} for later migrations: {}",
-                            vm.name(),
-                            Causes.text(failure));
+                    logNotCached(vm, failure);
                     return null;
                 });
+    }
+
+    private static void logNotCached(ResolvedSpec vm, Throwable failure) {
+        LOG.info("cannot cache the memory of VM {} for later migrations: {}", vm.name(), Causes.text(failure));
+    }
+
+    private CompletionStage<?> copyInWorker(ResolvedSpec vm, RemoteMachine machine) {
+        Path written = host.folder(vm.name()).resolve("left");
+        return machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
+                .thenCompose(done -> host.blocking().run(() -> add(written.resolve(BaseExport.MEMORY), file(vm), vm)));
+    }
+
+    private static Path partial(Path file) {
+        return Path.of(file + PARTIAL);
+    }
+
+    /** Returns false if the machine's RAM is private, as in a clone, so that only its worker can read it. */
+    private synchronized boolean startCopy(
+            ResolvedSpec vm, long workerPid, MemoryLocation location, CompletionStage<?> destroyed) throws IOException {
+        int descriptor = location.ranges().get(0).file();
+        Path kept = file(vm); // The name may belong to another VM by the end of the copy.
+        Path partial = partial(kept);
+        if (descriptor < 0 || copying.containsKey(partial)) {
+            return false;
+        }
+        evict();
+        Files.createFile(partial);
+        DepartedRam ram = DepartedRam.open(workerPid, descriptor, (long) vm.mappedMib() << 20);
+        CompletableFuture<?> done = new CompletableFuture<>();
+        copying.put(partial, done);
+        destroyed.thenRunAsync(
+                () -> {
+                    try (ram;
+                            NativeFile target = NativeFile.openWrite(partial)) {
+                        ram.copyTo(target);
+                        add(partial, kept, vm);
+                    } catch (IOException e) {
+                        logNotCached(vm, e);
+                    } finally {
+                        copying.remove(partial);
+                        done.complete(null);
+                    }
+                },
+                Background.shared().executor("cache-" + vm.name()));
+        return true;
     }
 
     /**
@@ -168,9 +236,11 @@ public final class LeftMemories implements AutoCloseable {
     public CompletionStage<?> borrowFor(ResolvedSpec vm) {
         String sort = group(vm);
         // A drain sends many similar VMs at once, and one copy serves them all.
-        CompletableFuture<?> copy =
-                borrowing.computeIfAbsent(sort, first -> borrow(vm).toCompletableFuture());
-        return copy.whenComplete((done, failure) -> borrowing.remove(sort, copy));
+        return whenCached(vm).thenCompose(cached -> {
+            CompletableFuture<?> copy =
+                    borrowing.computeIfAbsent(sort, first -> borrow(vm).toCompletableFuture());
+            return copy.whenComplete((done, failure) -> borrowing.remove(sort, copy));
+        });
     }
 
     private CompletionStage<?> borrow(ResolvedSpec vm) {
@@ -209,21 +279,20 @@ public final class LeftMemories implements AutoCloseable {
                         .toList();
     }
 
-    private synchronized Path add(Path written, ResolvedSpec vm) throws IOException {
+    private synchronized void add(Path written, Path kept, ResolvedSpec vm) throws IOException {
         // The worker that wrote the file is not trusted.
         if (!Files.isRegularFile(written, LinkOption.NOFOLLOW_LINKS)
                 || Files.size(written) != (long) vm.mappedMib() << 20) {
             throw new IOException("the worker wrote a memory file of the wrong type or size");
         }
         // Ext4 flushes a file at once when it replaces another, which would delay other syncs.
-        Files.deleteIfExists(file(vm));
-        Path kept = Files.move(written, file(vm), StandardCopyOption.ATOMIC_MOVE);
+        Files.deleteIfExists(kept);
+        Files.move(written, kept, StandardCopyOption.ATOMIC_MOVE);
         lent.remove(kept);
         evict();
         if (canMap(vm)) {
             cleaner.after(SYNC_AFTER_MS, () -> sync(kept));
         }
-        return kept;
     }
 
     /** Returns the path of the VM's cached memory, which may not exist. */
@@ -327,7 +396,8 @@ public final class LeftMemories implements AutoCloseable {
             String name = file.getFileName().toString();
             boolean old = Files.getLastModifiedTime(file).toInstant().plus(LIFE).isBefore(Instant.now());
             long bytes = dataBytes(file);
-            if (old || bytes > room || !name.startsWith(filePrefix(name.split("\\.", 2)[0]))) {
+            boolean abandoned = name.endsWith(PARTIAL) && !copying.containsKey(file);
+            if (old || abandoned || bytes > room || !name.startsWith(filePrefix(name.split("\\.", 2)[0]))) {
                 Files.delete(file);
             } else {
                 room -= bytes;

@@ -1,8 +1,11 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.vm.catalog.MemoryCost;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.start.BlockingTasks;
@@ -134,6 +137,22 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     @Override
     public CompletionStage<RemoteMachine> incoming(VmRecord record, String tag) {
         return start(record, StartSource.incoming(record.spec(), tag));
+    }
+
+    @Override
+    public void expect(VmRecord record, boolean postCopy) {
+        ResolvedSpec spec = record.spec();
+        // The creation of the machine repeats these steps, and reports their errors.
+        var unused = blocking.run(() -> {
+            if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
+                services.workers.preStartShared(
+                        spec.hypervisor().has(Capability.CHILD_PROCESS), care().permit(record) != null);
+            }
+            Optional<SavedState> base = SavedState.of(spec);
+            if (base.isPresent()) {
+                services.memories.memory(base.get());
+            }
+        });
     }
 
     CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {

@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.worker.Workers;
+
 /**
  * Builds and parses the tag that marks a worker's machine as the source or target of a migration. The tag includes the
  * attempt, in a format that only the migration module reads. The worker keeps the tag, so it survives a restart of the
@@ -24,6 +26,11 @@ public final class MigrationTag {
     /** Whether the machine is a migration's source. */
     public static boolean isOutgoing(String tag) {
         return tag.startsWith(OUTGOING);
+    }
+
+    /** Whether a VM has a machine that is a migration's source. Internal: not part of the supported API. */
+    public static boolean isOutgoing(Workers workers, String vm) {
+        return workers.machine(vm).filter(machine -> isOutgoing(machine.tag())).isPresent();
     }
 
     /** Whether the machine is a migration's target. */

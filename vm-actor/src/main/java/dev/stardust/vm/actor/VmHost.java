@@ -54,6 +54,9 @@ public interface VmHost {
      */
     CompletionStage<RemoteMachine> incoming(VmRecord record, String tag);
 
+    /** Starts the slow steps of {@link #incoming} that need no disks, in the background. Internal: not part of the supported API. */
+    default void expect(VmRecord record, boolean postCopy) {}
+
     /**
      * Returns the spec with the network addresses and the hypervisor that this host assigned, so that another host can
      * continue the VM. Returns immediately.

@@ -5,20 +5,24 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.PersistentMemory;
 
-/** Computes the host memory that a VM needs when its guest uses all of its RAM. */
-final class MemoryCost {
+/** Computes the host memory that a VM needs when its guest uses all of its RAM. Internal: not part of the supported API. */
+public final class MemoryCost {
     private MemoryCost() {}
 
-    static int mib(ResolvedSpec vm, Hypervisor on) {
+    /** Predicts whether the VM gets a dedicated worker. */
+    public static boolean hasOwnWorker(ResolvedSpec vm, Hypervisor on) {
         // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
         boolean passt = !on.driver().has(Capability.USER_NETWORK)
                 && on.driver().has(Capability.WORKER_CONNECTS)
                 && vm.linux() != null
                 && vm.networks().stream().anyMatch(ResolvedSpec.Nic::usesNat);
+        return vm.strict() || passt || vm.extras().mounts() || vm.extras().persistentMemory() != null;
+    }
+
+    static int mib(ResolvedSpec vm, Hypervisor on) {
         PersistentMemory persistent = vm.extras().persistentMemory();
-        boolean ownWorker = vm.strict() || passt || vm.extras().mounts() || persistent != null;
         return vm.memoryMib()
                 + (persistent == null ? 0 : persistent.costMib())
-                + Overhead.mib(on, vm.memoryMib(), ownWorker);
+                + Overhead.mib(on, vm.memoryMib(), hasOwnWorker(vm, on));
     }
 }

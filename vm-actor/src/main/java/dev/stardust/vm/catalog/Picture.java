@@ -246,6 +246,13 @@ public final class Picture {
         }
     }
 
+    /** Whether a VM is placed on that host. Internal: not part of the supported API. */
+    public boolean isOn(String vm, String host) {
+        return find(Kind.PLACEMENTS, vm)
+                .filter(place -> place.host().equals(host))
+                .isPresent();
+    }
+
     /** Whether a VM is on that host, at that epoch. */
     public boolean isAt(String vm, String host, long epoch) {
         return new Placement(host, epoch).equals(placements().get(vm));

@@ -70,9 +70,7 @@ public final class ReadOnlyCopy {
     /** Returns the VMs of a host that mount a volume. */
     public static List<String> usersOn(Picture picture, String volume, String host) {
         return picture.usersOf(volume).stream()
-                .filter(vm -> picture.find(Kind.PLACEMENTS, vm)
-                        .filter(place -> place.host().equals(host))
-                        .isPresent())
+                .filter(vm -> picture.isOn(vm, host))
                 .toList();
     }
 

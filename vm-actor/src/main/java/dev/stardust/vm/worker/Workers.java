@@ -384,6 +384,15 @@ public final class Workers implements AutoCloseable {
                 .orElseGet(() -> spawn(use));
     }
 
+    /** Starts a shared worker for an expected VM, unless one has capacity. Internal: not part of the supported API. */
+    public void preStartShared(boolean qemu, boolean fenced) {
+        loop.execute(() -> {
+            if (!closing) {
+                preStartWorker(new WorkerUse(null, qemu, false, fenced));
+            }
+        });
+    }
+
     /** Pre-starts the next worker, because a worker takes half a second to start and a VM only milliseconds. */
     private void preStartWorker(WorkerUse use) {
         try {

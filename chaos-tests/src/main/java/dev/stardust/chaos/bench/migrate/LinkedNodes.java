@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.migrate;
 
+import dev.stardust.vm.layout.DataLayout;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
@@ -128,10 +129,11 @@ final class LinkedNodes {
         }
     }
 
-    /** Deletes the memory that VMs have left on both hosts. */
+    /** Deletes the memory and the disks that VMs have left on both hosts. */
     void clearMigrationCaches() throws IOException {
         for (Member node : cluster.members()) {
-            FileTree.delete(node.data().resolve("moved"));
+            FileTree.delete(DataLayout.migrationCache(node.data()));
+            FileTree.delete(DataLayout.keptDisks(node.data()));
         }
     }
 }

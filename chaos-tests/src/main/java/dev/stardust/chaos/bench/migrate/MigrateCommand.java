@@ -149,6 +149,9 @@ public final class MigrateCommand implements Callable<Integer> {
     private boolean measureRealGuest(Report report) throws IOException {
         Set<Row> selected = EnumSet.noneOf(Row.class);
         selected().stream().map(part -> part.row).filter(Objects::nonNull).forEach(selected::add);
+        if (selected.contains(Row.CLONE)) {
+            selected.add(Row.UNPACKED_CLONE);
+        }
         return selected.isEmpty()
                 || new RealGuestPart(
                                 GuestImage.prepare(textMib),

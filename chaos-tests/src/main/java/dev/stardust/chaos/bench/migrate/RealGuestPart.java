@@ -97,7 +97,10 @@ final class RealGuestPart {
                 if (row == Row.RETURN && !group.contains(Row.FIRST)) {
                     nodes.migrate(VM);
                 }
-                String vm = row == Row.CLONE ? "clone" : VM;
+                String vm = row == Row.CLONE || row == Row.UNPACKED_CLONE ? "clone" : VM;
+                if (row == Row.UNPACKED_CLONE) {
+                    nodes.clearMigrationCaches();
+                }
                 if (row == Row.CLONE) {
                     nodes.run("snapshot create " + VM + " --name origin");
                     nodes.run("rm --force " + VM);
@@ -119,7 +122,7 @@ final class RealGuestPart {
         Deque<QemuRun> runs = new ArrayDeque<>();
         for (boolean hasDisk : List.of(false, true)) {
             List<Row> served = group.stream()
-                    .filter(row -> hasDisk == (row == Row.RETURN || row == Row.CLONE))
+                    .filter(row -> hasDisk == (row != Row.FIRST && row != Row.LONG_DISTANCE))
                     .toList();
             if (!served.isEmpty()) {
                 Stream.of(QemuSetting.values()).forEach(setting -> runs.add(new QemuRun(served, setting, hasDisk)));

@@ -5,6 +5,8 @@ enum Row {
     FIRST("1 Gbit/s, first move", 1.0, true),
     RETURN("1 Gbit/s, return", 0.5, true),
     CLONE("1 Gbit/s, clone", 0.5, true),
+    /** The target has run a clone of the snapshot, and so has its memory as a file. */
+    UNPACKED_CLONE("1 Gbit/s, clone, unpacked snapshot", 0.5, true),
     LONG_DISTANCE("100 Mbit/s, 50 ms, 0.1% loss", 1.0, false);
 
     final String label;
