@@ -12,8 +12,6 @@ import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.vm.worker.FileTree;
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -132,12 +130,9 @@ class UpkeepTest {
                 .ok();
         assertGuestRuns("apart", "node-1");
         sent("apart", "node-2");
-        File cache = cluster.nodes().member("node-1").data().resolve("moved").toFile();
-        LocalCluster.await("the memory is cached", Operator.LIMIT_MS, () -> Stream.of(cache.list())
-                .noneMatch(name -> name.endsWith(".partial")));
         assertEquals(
                 1,
-                cache.list().length,
+                new MigrationCache(cluster.nodes().member("node-1")).files().size(),
                 "cached pages of removed VMs must be deleted, even if a new VM has the same name");
         operator.out("deployment rm --force moves");
 
@@ -178,7 +173,7 @@ class UpkeepTest {
             assertTrue(back < 16 << 20, "sent " + back);
         }
         assertEquals(ours, mapsItsCopy("back"));
-        FileTree.delete(cluster.nodes().member("node-2").data().resolve("moved"));
+        new MigrationCache(cluster.nodes().member("node-2")).clear();
         assertTrue(
                 sent("back", "node-2") > 32 << 20,
                 "pages that the guest has not touched since it returned must be sent too");

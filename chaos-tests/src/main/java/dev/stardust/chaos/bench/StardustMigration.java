@@ -1,11 +1,11 @@
 package dev.stardust.chaos.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.MigrationCache;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -93,7 +93,7 @@ final class StardustMigration implements MigrationSubject {
     @Override
     public void prepare() throws IOException {
         if (known != TargetCache.OLDER_COPY) {
-            FileTree.delete(cluster.member(1 - at).data().resolve("moved"));
+            new MigrationCache(cluster.member(1 - at)).clear();
         }
     }
 

@@ -116,9 +116,9 @@ public final class PageRuns {
                     }
                     NativeBuffer.copy(raw, 0, address, length);
                 };
+        // Half of the threads wait for the disk.
         int threads = source instanceof ChunkTier
-                ? Math.min(
-                        MOST_THREADS, 2 * Runtime.getRuntime().availableProcessors()) // Half of them wait for the disk.
+                ? Math.min(MOST_THREADS, 2 * Runtime.getRuntime().availableProcessors())
                 : 1;
         AtomicFile.write(target, file -> new ImageExporter(checked, threads).export(manifest, file, Progress.NONE));
     }

@@ -55,6 +55,9 @@ public final class RingTier implements ChunkTier {
         try {
             store.read(id, rawLength, address);
         } catch (ChunkMissingException | CorruptChunkException e) {
+            if (e instanceof CorruptChunkException) {
+                logDamage(e);
+            }
             ChunkTier.super.read(id, rawLength, address);
         }
     }
@@ -85,9 +88,13 @@ public final class RingTier implements ChunkTier {
         try {
             return store.get(id);
         } catch (CorruptChunkException e) {
-            LOG.warn("the local copy of a chunk is damaged, fetching a replica from another host: {}", e.getMessage());
+            logDamage(e);
             return Optional.empty();
         }
+    }
+
+    private static void logDamage(IOException damage) {
+        LOG.warn("the local copy of a chunk is damaged, fetching a replica from another host: {}", damage.getMessage());
     }
 
     /** Fetches all chunks of a manifest to this host and returns the manifest. Blocks. */

@@ -229,7 +229,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /** The position of a chunk's record. Internal: not part of the supported API. */
-    public record Place(int segment, int offset) {}
+    public record Place(int segment, int offset) {
+        public static Place of(ChunkLocation at) {
+            return new Place(at.segment(), at.offset());
+        }
+    }
 
     /**
      * Like {@link #locateToKeep}, but normally reads nothing from the disk. A damaged record, or one of another chunk with
@@ -240,7 +244,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         if (place != 0 && index.find(id, 1) == 0 && index.touch(ChunkIndex.fingerprint(id), place)) {
             return Optional.of(new Place(ChunkIndex.segment(place), ChunkIndex.offset(place)));
         }
-        return locateToKeep(id).map(at -> new Place(at.segment(), at.offset()));
+        return locateToKeep(id).map(Place::of);
     }
 
     @Override

@@ -50,7 +50,7 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
     }
 
     private void link(Path extents, ChunkId root, long sizeBytes) throws IOException {
-        maps.linkChecked(extents, manifest(root, sizeBytes), root);
+        maps.linkTrustingIndex(extents, manifest(root, sizeBytes), root);
     }
 
     private Manifest manifest(ChunkId root, long sizeBytes) throws IOException {

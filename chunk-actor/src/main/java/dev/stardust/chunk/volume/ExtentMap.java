@@ -84,7 +84,7 @@ public final class ExtentMap implements Extents {
      * @throws ChunkMissingException if a chunk is missing
      */
     public static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, false, false, false);
+        write(file, manifest, root, store, /* arriving= */ false, /* updatable= */ false, /* trustsIndex= */ false);
     }
 
     /**
@@ -92,7 +92,7 @@ public final class ExtentMap implements Extents {
      * fetched.
      */
     public static void writeArriving(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, true, false, false);
+        write(file, manifest, root, store, /* arriving= */ true, /* updatable= */ false, /* trustsIndex= */ false);
     }
 
     /**
@@ -156,7 +156,7 @@ public final class ExtentMap implements Extents {
             throw new CorruptChunkException(
                     "chunk " + id + " has " + found.get().rawLength() + " bytes, the manifest says " + length);
         }
-        return found.map(at -> new ChunkStore.Place(at.segment(), at.offset()));
+        return found.map(ChunkStore.Place::of);
     }
 
     /**

@@ -73,7 +73,7 @@ public final class SharedMaps {
     }
 
     /** Like {@link #link}, but faster on a cold disk. For a manifest that another host has checked against its chunks. */
-    public void linkChecked(Path link, Manifest manifest, ChunkId root) throws IOException {
+    public void linkTrustingIndex(Path link, Manifest manifest, ChunkId root) throws IOException {
         link(link, manifest, root, true);
     }
 

@@ -301,11 +301,12 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onPollProgress(PollProgress m) {
-        if (worker.isQueued(m.attempt())) {
-            progress.queued(m.attempt().id(), System.nanoTime());
+        Run run = runs.get(m.attempt().vm());
+        if (run != null && worker.isQueued(m.attempt())) {
+            progress.queued(run.attempt, System.nanoTime());
+            reportToVm(run);
             return this;
         }
-        Run run = runs.get(m.attempt().vm());
         if (run != null && !run.hasTimeout && progress.isStalled(run.attempt, System.nanoTime())) {
             later(
                     run,

@@ -21,7 +21,7 @@ final class CompressionPolicy {
     /** After this many intervals in which the link was mostly idle, it is measured again. It may have become faster. */
     private static final int LINK_CHECK_INTERVALS = 20;
 
-    /** Compression survives slow intervals for as long as it has recently saved time, but at most this much. */
+    /** Time that compression has saved offsets later slow intervals, up to this limit. */
     private static final long MAX_SAVED_NS = 10 * INTERVAL_NS;
 
     private final double parallelism;

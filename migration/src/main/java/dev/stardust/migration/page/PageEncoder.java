@@ -250,7 +250,7 @@ public final class PageEncoder implements AutoCloseable {
         wantsDifferences = wanted;
     }
 
-    /** Sends a disk block as a reference if a page that was sent has the same content, as the guest's page cache often has. Internal: not part of the supported API. */
+    /** Sends a disk block as a reference if a page that was sent has the same content. Blocks in the guest's page cache have such a page. Internal: not part of the supported API. */
     public void sendBlocksAsPages() {
         refersToPages = true;
     }

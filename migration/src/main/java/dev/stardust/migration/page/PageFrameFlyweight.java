@@ -41,7 +41,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  *  +---------------------------------------------------------------+
  *  |                     number of pages (blocks)                  |
  *  +---------------------------------------------------------------+
- *  |              SAME_AS: first page to copy from, else 0         |
+ *  |    SAME_AS, BLOCK_AS_PAGE: first page to copy from, else 0    |
  *  +---------------------------------------------------------------+
  * </pre>
  *

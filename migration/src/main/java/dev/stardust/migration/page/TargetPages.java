@@ -6,7 +6,7 @@ import org.agrona.UnsafeApi;
 /**
  * The migration source's model of the target's memory. For each page it records whether the page is zero, equals the
  * base, or has a known hash. It keeps 128 bits of each hash: a chance collision is negligible, and a guest that forged
- * one would only corrupt its own memory.
+ * one would only corrupt its own memory or disks.
  *
  * <p>The tables are in lazily allocated native memory, so untouched pages cost nothing.
  */

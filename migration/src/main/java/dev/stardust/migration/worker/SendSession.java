@@ -60,7 +60,7 @@ final class SendSession {
      */
     private static final long LIVENESS_CHECK_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** See {@link #sendFirstRound}. */
+    /** With more disk blocks than this for each page, the page cache holds less than half of them. */
     private static final int MAX_BLOCKS_PER_PAGE = 2;
 
     private final HostedMachine vm;

@@ -11,7 +11,7 @@ import java.util.Objects;
  * @param takesOver whether the target may run the guest as soon as the transfer is complete
  * @param logTimes whether the target accepts the timestamps of the serial log
  * @param differences whether the target accepts a page as its difference to the page that it has
- * @param blocksAsPages whether the target accepts a disk block as a reference to a page, and waits with its hashes for the memory
+ * @param blocksAsPages whether the target accepts a disk block as a reference to a page
  * @param compressedState whether the target accepts a {@link CompressedState}
  * @param diskChunks the chunks that the target's disks start from, by number
  * @param hashedDisks the disks on which the target has further blocks, whose hashes it will send

@@ -8,6 +8,7 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.BooleanSupplier;
 
 /** Holds the memory file of a worker's machine open, so that it can be copied after the machine is destroyed. */
 record DepartedRam(NativeFile file, long sizeBytes) implements AutoCloseable {
@@ -27,13 +28,16 @@ record DepartedRam(NativeFile file, long sizeBytes) implements AutoCloseable {
         }
     }
 
-    /** Copies the memory into an empty file, in which pages of zeros stay holes. */
-    void copyTo(NativeFile target) throws IOException {
+    /** Copies the memory into an empty file, in which pages of zeros stay holes. Stops early unless {@code wanted} holds. */
+    void copyTo(NativeFile target, BooleanSupplier wanted) throws IOException {
         target.truncate(sizeBytes);
         NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
         for (long at = file.nextData(0), end; at < Math.min(sizeBytes, file.size()); at = file.nextData(end)) {
             end = Math.min(sizeBytes, file.nextHole(at));
             for (long from = at; from < end; from += WINDOW_BYTES) {
+                if (!wanted.getAsBoolean()) {
+                    return;
+                }
                 int length = (int) Math.min(WINDOW_BYTES, end - from) & -DirtyBitmap.PAGE_SIZE;
                 file.read(from, window.address(), length);
                 writeData(window, length, target, from);

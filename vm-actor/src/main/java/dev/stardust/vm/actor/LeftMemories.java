@@ -30,7 +30,6 @@ import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +39,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -71,6 +71,9 @@ public final class LeftMemories implements AutoCloseable {
     private static final int FREE_SPACE_DIVISOR = 10;
 
     private static final int MAX_SIMILAR = 2;
+
+    /** Each copy in the background holds memory that the scheduler counts as free. */
+    private static final int MAX_COPIES = 2;
 
     /** The group of a VM that shares no cached memory with other VMs, in either direction. */
     private static final String ALONE = "alone";
@@ -160,15 +163,22 @@ public final class LeftMemories implements AutoCloseable {
         return ifCacheable(vm, () -> machine.locateMemory()
                 .thenCompose(
                         location -> host.blocking().get(() -> startCopy(vm, machine.workerPid(), location, destroyed)))
-                .exceptionally(ofOlderWorker -> false)
+                .exceptionally(failure -> {
+                    LOG.info("the worker of VM {} must cache its memory itself: {}", vm.name(), Causes.text(failure));
+                    return false;
+                })
                 .thenCompose(started -> started
                         ? CompletableFuture.completedStage(null)
                         : copyInWorker(vm, machine).thenAccept(kept -> {})));
     }
 
-    /** Completes when no copy of the VM's memory is being written. Never fails. Internal: not part of the supported API. */
+    /** Completes when no memory of the VM's group is being copied. Never fails. Internal: not part of the supported API. */
     public CompletionStage<?> whenCached(ResolvedSpec vm) {
-        return copying.getOrDefault(partial(file(vm)), CompletableFuture.completedFuture(null));
+        String suffix = "." + group(vm) + PARTIAL;
+        return CompletableFuture.allOf(copying.entrySet().stream()
+                .filter(copy -> copy.getKey().toString().endsWith(suffix))
+                .map(Map.Entry::getValue)
+                .toArray(CompletableFuture[]::new));
     }
 
     private CompletionStage<?> ifCacheable(ResolvedSpec vm, Supplier<CompletionStage<?>> copy) {
@@ -198,35 +208,50 @@ public final class LeftMemories implements AutoCloseable {
         return Path.of(file + PARTIAL);
     }
 
-    /** Returns false if the machine's RAM is private, as in a clone, so that only its worker can read it. */
+    /** Returns false if the worker must copy the RAM: it is private, as in a clone, or too many copies are running. */
     private synchronized boolean startCopy(
             ResolvedSpec vm, long workerPid, MemoryLocation location, CompletionStage<?> destroyed) throws IOException {
         int descriptor = location.ranges().get(0).file();
         Path kept = file(vm); // The name may belong to another VM by the end of the copy.
         Path partial = partial(kept);
-        if (descriptor < 0 || copying.containsKey(partial)) {
+        if (descriptor < 0 || copying.size() >= MAX_COPIES || copying.containsKey(partial)) {
             return false;
         }
         evict();
-        Files.createFile(partial);
         DepartedRam ram = DepartedRam.open(workerPid, descriptor, (long) vm.mappedMib() << 20);
+        try {
+            Files.createFile(partial);
+        } catch (IOException e) {
+            ram.close();
+            throw e;
+        }
         CompletableFuture<?> done = new CompletableFuture<>();
         copying.put(partial, done);
         destroyed.thenRunAsync(
                 () -> {
-                    try (ram;
-                            NativeFile target = NativeFile.openWrite(partial)) {
-                        ram.copyTo(target);
-                        add(partial, kept, vm);
-                    } catch (IOException e) {
-                        logNotCached(vm, e);
-                    } finally {
-                        copying.remove(partial);
-                        done.complete(null);
-                    }
+                    copy(ram, kept, vm);
+                    copying.remove(partial);
+                    done.complete(null);
                 },
                 Background.shared().executor("cache-" + vm.name()));
         return true;
+    }
+
+    /** Deleting the temporary file cancels the copy, and so frees the memory. */
+    private void copy(DepartedRam ram, Path kept, ResolvedSpec vm) {
+        Path partial = partial(kept);
+        BooleanSupplier wanted = () -> !cleaner.isShutdown() && Files.exists(partial);
+        try (ram;
+                NativeFile target = NativeFile.openWrite(partial)) {
+            ram.copyTo(target, wanted);
+            synchronized (this) {
+                if (wanted.getAsBoolean()) {
+                    add(partial, kept, vm);
+                }
+            }
+        } catch (IOException | RuntimeException e) {
+            logNotCached(vm, e);
+        }
     }
 
     /**
@@ -381,8 +406,10 @@ public final class LeftMemories implements AutoCloseable {
 
     private List<Path> newestFirst() throws IOException {
         try (Stream<Path> all = Files.list(Files.createDirectories(folder))) {
-            return all.sorted(Comparator.comparingLong(
-                            (Path file) -> -file.toFile().lastModified()))
+            // Each time is read once, because a file may be written during the sort.
+            return all.map(file -> Map.entry(file, -file.toFile().lastModified()))
+                    .sorted(Map.Entry.comparingByValue())
+                    .map(Map.Entry::getKey)
                     .toList();
         }
     }
@@ -419,9 +446,9 @@ public final class LeftMemories implements AutoCloseable {
         }
     }
 
-    /** Stops the periodic cleanup. */
+    /** Stops the periodic cleanup, and cancels the copies. */
     @Override
-    public void close() {
+    public synchronized void close() {
         cleaner.shutdown();
     }
 }

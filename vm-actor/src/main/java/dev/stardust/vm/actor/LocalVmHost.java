@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.vm.catalog.MemoryCost;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
@@ -143,16 +144,20 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     public void expect(VmRecord record, boolean postCopy) {
         ResolvedSpec spec = record.spec();
         // The creation of the machine repeats these steps, and reports their errors.
-        var unused = blocking.run(() -> {
-            if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
-                services.workers.preStartShared(
-                        spec.hypervisor().has(Capability.CHILD_PROCESS), care().permit(record) != null);
-            }
-            Optional<SavedState> base = SavedState.of(spec);
-            if (base.isPresent()) {
-                services.memories.memory(base.get());
-            }
-        });
+        BlockingTasks ahead = new BlockingTasks(Background.shared().executor("expect-" + record.name()));
+        var unused = drivers()
+                .admission()
+                .await(0)
+                .thenCompose(admitted -> ahead.run(() -> {
+                    if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
+                        services.workers.preStartShared(
+                                spec.hypervisor().has(Capability.CHILD_PROCESS), care().permit(record) != null);
+                    }
+                    Optional<SavedState> base = SavedState.of(spec);
+                    if (base.isPresent()) {
+                        services.memories.memory(base.get());
+                    }
+                }));
     }
 
     CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {

@@ -108,7 +108,7 @@ public final class MovingDisks {
     /** Creates a VM's own disk with its original content, which need not be on this host. */
     public void create(DiskName disk, ChunkId origin) throws IOException {
         DurableFolder.create(host.directory(disk.owner()));
-        host.disks.maps().linkChecked(layers(disk).extents(), ManifestStore.read(origin, chunks.tier()), origin);
+        host.disks.maps().linkTrustingIndex(layers(disk).extents(), ManifestStore.read(origin, chunks.tier()), origin);
     }
 
     /** Fills a disk that has its original content, after {@link #fetch}. Its deltas must then be compared. */

@@ -246,7 +246,7 @@ public final class Picture {
         }
     }
 
-    /** Whether a VM is placed on that host. Internal: not part of the supported API. */
+    /** Whether a VM is placed on the given host. Internal: not part of the supported API. */
     public boolean isOn(String vm, String host) {
         return find(Kind.PLACEMENTS, vm)
                 .filter(place -> place.host().equals(host))

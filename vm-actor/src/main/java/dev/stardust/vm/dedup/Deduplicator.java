@@ -118,6 +118,11 @@ public final class Deduplicator implements AutoCloseable {
                 && picture.allHaveLevel(HostEntry.STORAGE_LEVEL);
     }
 
+    /** A pass would compete with the move, whose target has been told the disk's chunks already. */
+    private boolean isLeaving(Candidate disk) {
+        return catalog.now().goingTo(disk.vm().name()).isPresent();
+    }
+
     private boolean isDue() {
         return elapsedMs(scannedNs) >= ClusterSetting.DEDUP_AFTER.ms(catalog.now()) / 2;
     }
@@ -181,12 +186,19 @@ public final class Deduplicator implements AutoCloseable {
         long afterMs = ClusterSetting.DEDUP_AFTER.ms(catalog.now());
         boolean idle = seen.update(Files.getLastModifiedTime(top), disk.enabled()) >= afterMs;
         HostedVms.Vm vm = seen.done ? null : vms.find(disk.vm().name()).orElse(null);
-        if (vm == null || !vm.spec().equals(disk.vm()) || (vm.stopped() ? !idle : vm.machine() == null)) {
+        if (vm == null
+                || isLeaving(disk)
+                || !vm.spec().equals(disk.vm())
+                || (vm.stopped() ? !idle : vm.machine() == null)) {
             return false;
         }
         DiskOwner owner = vm.stopped() ? open(files, task) : new DiskOwner.Worker(vm.machine(), disk.serial(), afterMs);
         DedupPass pass = new DedupPass(
-                chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20, this::isOn);
+                chunks,
+                disks,
+                task,
+                Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20,
+                () -> isOn() && !isLeaving(disk));
         boolean postponed = garbage.isExhausted() || pass.lacksSpace();
         try {
             boolean more = pass.run(files, owner, postponed || !disk.enabled());

@@ -45,6 +45,9 @@ public final class SavedMemories {
 
     private final LazyMemoryLoader lazy;
 
+    /** A lock of its own, so that the deletion of a VM does not wait for a download. */
+    private final Object fetching = new Object();
+
     public SavedMemories(Path folder, ChunkTier chunks, LazyMemoryLoader lazy) {
         this.folder = folder;
         this.chunks = chunks;
@@ -61,15 +64,24 @@ public final class SavedMemories {
     }
 
     /** Returns the path of the complete memory file, and fetches it first if necessary. */
-    public synchronized String memory(SavedState saved) throws IOException {
+    public String memory(SavedState saved) throws IOException {
         Path file = file(saved);
-        if (Files.exists(file)) {
-            Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
-        } else {
-            Files.createDirectories(folder);
-            ManifestFiles.copy(chunks, ChunkId.ofHex(saved.memory()), file);
+        synchronized (fetching) {
+            if (!markUsed(file)) {
+                Files.createDirectories(folder);
+                ManifestFiles.copy(chunks, ChunkId.ofHex(saved.memory()), file);
+            }
         }
         return file.toString();
+    }
+
+    /** Returns false if the file does not exist. */
+    private synchronized boolean markUsed(Path file) throws IOException {
+        boolean exists = Files.exists(file);
+        if (exists) {
+            Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
+        }
+        return exists;
     }
 
     /**

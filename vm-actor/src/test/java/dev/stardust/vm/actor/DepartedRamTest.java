@@ -38,7 +38,9 @@ final class DepartedRamTest {
         try (DepartedRam ram = DepartedRam.open(PID, fd, content.length);
                 NativeFile target = NativeFile.create(copy)) {
             Libc.C.close(fd);
-            ram.copyTo(target);
+            ram.copyTo(target, () -> false);
+            assertEquals(0, target.dataBytes());
+            ram.copyTo(target, () -> true);
             assertEquals(4 * MIB, target.dataBytes());
         }
         assertArrayEquals(content, Files.readAllBytes(copy));

@@ -1,10 +1,10 @@
 package dev.stardust.chaos.bench.migrate;
 
-import dev.stardust.vm.layout.DataLayout;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chaos.MigrationCache;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.bench.QemuPause;
 import dev.stardust.chaos.bench.migrate.Move.Phase;
@@ -16,6 +16,7 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -132,7 +133,7 @@ final class LinkedNodes {
     /** Deletes the memory and the disks that VMs have left on both hosts. */
     void clearMigrationCaches() throws IOException {
         for (Member node : cluster.members()) {
-            FileTree.delete(DataLayout.migrationCache(node.data()));
+            new MigrationCache(node).clear();
             FileTree.delete(DataLayout.keptDisks(node.data()));
         }
     }
