@@ -95,6 +95,7 @@ class MoveAnythingTest {
             long sleepingBeats = beats("sleeping");
 
             user.type("volume move shared").refused(4, "attached to reader-1, reader-2");
+            user.type("migrate reader-1 --post-copy").refused(6, "Omit --post-copy");
             String plan = user.out("drain node-2 --dry-run");
             for (String line : List.of(
                     "vm +running +live +node-1 +\\d\\d(\\.\\d)? MiB .*",
@@ -214,6 +215,7 @@ class MoveAnythingTest {
                             .asText();
             user.await("/vms/busy", "operation", "loading its memory from node-2");
             user.type("migrate busy --to node-2").refused(4, "already being migrated");
+            user.type("migrate busy --cancel").refused(4, "too late to cancel", "needs its previous host");
 
             // The leases and the nodes' messages use TCP. Aeron gives a silent stream up after 10 s.
             String drop = "add table ip cut; add chain ip cut in { type filter hook input priority 0; };"

@@ -273,7 +273,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> onCancel(Cancel m) {
         Run run = runs.get(m.vm());
         if (run == null || !run.source) {
-            m.replyTo().tell(new Answer(ErrorCode.CONFLICT, "VM " + m.vm() + " is not being migrated"));
+            String why = run == null
+                    ? "VM " + m.vm() + " is not being migrated"
+                    : "too late to cancel the migration: VM " + m.vm()
+                            + " has already moved. After --post-copy, it needs its previous host for as long as 'stardust ps' shows an operation";
+            m.replyTo().tell(new Answer(ErrorCode.CONFLICT, why));
             return this;
         }
         m.replyTo().tell(new Answer(null, ""));

@@ -97,7 +97,7 @@ public final class CompressingSink implements FrameSink, AutoCloseable {
             FrameCompressor frame = pending.peek().frame();
             long compressionNs = pending.peek().ns().join();
             free.add(pending.remove().frame());
-            policy.compressed(frame.plainLength(), compressionNs);
+            policy.compressed(frame.plainLength(), frame.length(), compressionNs);
             long startNs = clockNs.getAsLong();
             frame.sendTo(link);
             sent(frame.plainLength(), startNs);

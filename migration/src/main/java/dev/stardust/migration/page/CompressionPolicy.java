@@ -63,13 +63,13 @@ final class CompressionPolicy {
         return wantsSample;
     }
 
-    /** Records the time that one thread took for a frame. */
-    void compressed(long plainBytes, long ns) {
+    /** Records the time that one thread took to shrink a frame to {@code resultBytes}. */
+    void compressed(long plainBytes, long resultBytes, long ns) {
         double speed = (double) plainBytes / Math.max(1, ns);
         compressorSpeed = compressorSpeed == 0 || wantsSample ? speed : 0.9 * compressorSpeed + 0.1 * speed;
         if (wantsSample) {
             wantsSample = false;
-            compresses = compressorSpeed * parallelism > plainSpeed * MARGIN;
+            compresses = compressorSpeed * parallelism > plainSpeed * MARGIN && plainBytes > resultBytes * MARGIN;
             measuring = false;
         }
     }

@@ -46,6 +46,10 @@ final class FrameCompressor implements AutoCloseable {
         return plainLength;
     }
 
+    int length() {
+        return length;
+    }
+
     void sendTo(FrameSink sink) {
         sink.accept(result.buffer(), 0, length);
     }

@@ -9,10 +9,10 @@ import org.junit.jupiter.api.Test;
 final class CompressionPolicyTest {
     private static final long FRAME_BYTES = 100_000;
     private static final double COMPRESSOR = 300;
-    private static final double RATIO = 0.3;
 
     private final CompressionPolicy policy = new CompressionPolicy(2);
     private long nowNs;
+    private double ratio = 0.3;
 
     private static long nsFor(double bytes, double speed) {
         return Math.round(bytes * 1000 / speed);
@@ -32,9 +32,9 @@ final class CompressionPolicyTest {
             long linkNs = nsFor(FRAME_BYTES, link);
             if (policy.compresses() || policy.wantsSample()) {
                 compressed++;
-                policy.compressed(FRAME_BYTES, nsFor(FRAME_BYTES, COMPRESSOR));
+                policy.compressed(FRAME_BYTES, Math.round(FRAME_BYTES * ratio), nsFor(FRAME_BYTES, COMPRESSOR));
                 workNs = Math.max(workNs, nsFor(FRAME_BYTES, 2 * COMPRESSOR));
-                linkNs = Math.max(nsFor(FRAME_BYTES * RATIO, link), nsFor(FRAME_BYTES, decompressor));
+                linkNs = Math.max(nsFor(FRAME_BYTES * ratio, link), nsFor(FRAME_BYTES, decompressor));
             }
             nowNs += Math.max(workNs, linkNs);
             policy.sent(FRAME_BYTES, Math.max(0, linkNs - workNs), nowNs);
@@ -51,6 +51,14 @@ final class CompressionPolicyTest {
     @Test
     void onlySamplesOnALinkThatIsFasterThanTheCompressors() {
         assertTrue(send(900, 5_000, 1_000) < 0.002);
+    }
+
+    @Test
+    void onlySamplesDataThatDoesNotShrink() {
+        ratio = 1;
+        assertTrue(send(120, 2_000, 1_000) < 0.01);
+        ratio = 0.3;
+        assertTrue(send(120, 2_000, 1_000) > 0.98);
     }
 
     @Test

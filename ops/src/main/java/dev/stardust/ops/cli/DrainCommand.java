@@ -138,10 +138,7 @@ final class DrainCommand extends ResultCommand<Object> {
 
     /** Fails if only VMs that cannot move are left, and no deadline will stop them. */
     static void requireProgress(Drain drain) {
-        String stuck = items(drain)
-                .filter(vm -> vm.state().equals("stuck"))
-                .map(Leaving::name)
-                .collect(Collectors.joining(", "));
+        String stuck = names(drain, "stuck");
         if (!stuck.isEmpty() && all(drain, "rests", "stuck")) {
             throw new CliException(
                     CliException.REFUSED,
@@ -152,9 +149,17 @@ final class DrainCommand extends ResultCommand<Object> {
         if (drain.deadline() == null && all(drain, "rests", "stays", "stuck")) {
             throw new CliException(
                     CliException.REFUSED,
-                    "VMs that cannot be migrated are still running on " + drain.host()
-                            + ": stop them, add --allow-restart, or set a --deadline");
+                    "VMs that cannot be migrated are still running on " + drain.host() + ": " + names(drain, "stays")
+                            + ". Fix the causes that 'stardust drain " + drain.host()
+                            + " --dry-run' shows, stop the VMs, or set a --deadline");
         }
+    }
+
+    private static String names(Drain drain, String state) {
+        return items(drain)
+                .filter(vm -> vm.state().equals(state))
+                .map(Leaving::name)
+                .collect(Collectors.joining(", "));
     }
 
     /** Returns the VMs that migrated entirely between two polls, as small VMs do. */

@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Operation;
+import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -53,7 +54,7 @@ public final class Jobs {
         try (ByteProgress bar = ByteProgress.of(label)) {
             while (true) {
                 long nextNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(POLL_MS);
-                JsonNode job = client.get(path + "?waitMs=" + POLL_MS);
+                JsonNode job = poll(client, path);
                 onPoll.accept(job);
                 long total = job.path("total").asLong();
                 bar.to(job.path("done").asLong(), total);
@@ -68,6 +69,22 @@ public final class Jobs {
                     default -> sleepUntil(nextNs);
                 }
             }
+        }
+    }
+
+    private static JsonNode poll(ApiClient client, String path) {
+        try {
+            return client.get(path + "?waitMs=" + POLL_MS);
+        } catch (CliException e) {
+            if (!(e.getCause() instanceof IOException cause)) {
+                throw e;
+            }
+            throw new CliException(
+                    e.exitCode(),
+                    e.getMessage()
+                            + ". The operation may have finished or may continue, so check its result before you repeat it",
+                    cause,
+                    e.detail());
         }
     }
 

@@ -126,14 +126,18 @@ final class MigrateCommand implements Callable<Integer> {
         return soFar -> {
             for (; shown[0] < soFar.rounds().size(); shown[0]++) {
                 Round round = soFar.rounds().get(shown[0]);
-                boolean afterPause =
-                        shown[0] > 0 && soFar.rounds().get(shown[0] - 1).isFinal();
+                boolean afterPause = isPostCopy(soFar.rounds(), shown[0]);
                 boolean latest = shown[0] == soFar.rounds().size() - 1 && !round.isFinal() && !afterPause;
                 String label = afterPause ? "post-copy" : round.isFinal() ? "final round" : "round " + round.round();
                 output.print(out, round, o -> round(o, label, round, latest ? outlook(soFar) : ""));
             }
             going.accept(soFar.going());
         };
+    }
+
+    /** Round 1 after a final round belongs to the next VM of a group. */
+    static boolean isPostCopy(List<Round> rounds, int index) {
+        return index > 0 && rounds.get(index - 1).isFinal() && rounds.get(index).round() > 1;
     }
 
     static String summary(Migration move) {

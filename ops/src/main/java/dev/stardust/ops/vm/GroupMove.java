@@ -82,6 +82,11 @@ final class GroupMove {
                         "cannot limit the downtime of VM " + String.join(", ", first.restarts())
                                 + ": it moves by a restart. Omit --max-downtime");
             }
+            if (terms.postCopy() && first.live().isEmpty() && !first.restarts().isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot move VM " + vm + " by post-copy: it moves by a restart. Omit --post-copy");
+            }
             boolean ran = views.containsKey(vm) && views.get(vm).in(VmState.RUNNING);
             return step(picture, first)
                     .exceptionallyCompose(this::explainRemainder)

@@ -42,6 +42,15 @@ class DrainCommandTest {
     }
 
     @Test
+    void watchingNamesTheVmsThatStay() {
+        Drain left =
+                new Drain("a", null, List.of(new Leaving("web", "stays", "", ""), new Leaving("db", "rests", "", "")));
+        String message = assertThrows(CliException.class, () -> DrainCommand.requireProgress(left))
+                .getMessage();
+        assertTrue(message.contains("still running on a: web. Fix"), message);
+    }
+
+    @Test
     void aStuckVolumeEndsTheWatch() {
         Drain left = new Drain("a", null, List.of(), List.of(new Leaving("data", "stuck", "b", "disk full")));
         String message = assertThrows(CliException.class, () -> DrainCommand.requireProgress(left))

@@ -78,9 +78,7 @@ public final class DrainPlan {
                 .toList();
         boolean late = drain.stopAtMs() != null && nowMs >= drain.stopAtMs();
         List<String> here = picture.vms().keySet().stream()
-                .filter(vm -> picture.find(Kind.PLACEMENTS, vm)
-                        .filter(place -> place.host().equals(host))
-                        .isPresent())
+                .filter(vm -> picture.isOn(vm, host))
                 .toList();
         here.forEach(vm -> settled(vm, views.get(vm), late).ifPresent(this::add));
         Set<String> settled = Set.copyOf(steps.keySet());
@@ -268,9 +266,16 @@ public final class DrainPlan {
                                 waits || move.vms().stream().map(views::get).allMatch(MovePlan::isStopped));
                 move.vms().forEach(vm -> add(queued(vm, placed.hostId(), failure)));
             } else if (decision instanceof Decision.Refused refused) {
-                moves.get(refused.demand().vm()).vms().forEach(vm -> stay(vm, refused.message()));
+                moves.get(refused.demand().vm()).vms().forEach(vm -> stay(vm, explain(refused)));
             }
         }
+    }
+
+    /** A dry run must not claim that the host is drained. */
+    private String explain(Decision.Refused refused) {
+        return picture.find(Kind.DRAINS, host).isPresent()
+                ? refused.message()
+                : refused.message().replace(HostView.find(hosts, host).drainedText(), "is the host to drain");
     }
 
     /** All VMs of a move wait for its next step. */

@@ -90,7 +90,11 @@ public record HostView(
         if (diskFull) {
             return Optional.of("has a full disk (free space there, for example with 'stardust prune')");
         }
-        return drained ? Optional.of("is drained (undo with 'stardust node ready " + name + "')") : Optional.empty();
+        return drained ? Optional.of(drainedText()) : Optional.empty();
+    }
+
+    String drainedText() {
+        return "is drained (undo with 'stardust node ready " + name + "')";
     }
 
     /** All hosts of the cluster. */

@@ -98,6 +98,15 @@ final class DrainPlanTest {
     }
 
     @Test
+    void aDryRunDoesNotClaimThatTheHostIsDrained() {
+        Picture picture = picture(Kind.DRAINS.delete("source"), Kind.ALIVE.delete("target"));
+        String why = DrainPlan.of(picture, "source", Map.of("web", view("web", "running")), 1)
+                .get(0)
+                .why();
+        assertTrue(why.contains("source is the host to drain") && !why.contains("node ready"), why);
+    }
+
+    @Test
     void vmsThatShareAVolumeMoveTogetherAndRestartOnlyWithPermission() {
         Picture picture = picture(sharingAVolume());
         MovePlan stopped = plan(picture, new DrainEntry(null), "stopped", "ended")
