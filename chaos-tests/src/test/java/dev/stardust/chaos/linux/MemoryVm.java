@@ -73,7 +73,16 @@ record MemoryVm(Operator operator, String name) {
 
     /** Appends a marker byte by byte, so that it appears nowhere but in that file. */
     void plant(String marker, String file) throws Exception {
-        shell("for c in " + marker.replace("", " ") + "; do printf $c; done >>" + file);
+        shell(print(marker) + " >>" + file);
+    }
+
+    /** Like {@link #plant}, but repeatedly in 2 MiB of random data, so that compression cannot hide the marker. */
+    void plantInNoise(String marker, String file) throws Exception {
+        shell("for i in $(seq 16); do head -c 131072 /dev/urandom; " + print(marker) + "; done >>" + file);
+    }
+
+    private static String print(String marker) {
+        return "for c in " + marker.replace("", " ") + "; do printf $c; done";
     }
 
     /** Returns whether any memory of the guest holds the marker. */

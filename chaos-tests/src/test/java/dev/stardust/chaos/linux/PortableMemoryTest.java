@@ -78,8 +78,8 @@ class PortableMemoryTest {
         rebootRounds(vm, 2);
         String secret = marker();
         String plain = marker();
-        vm.plant(secret, "secret");
-        vm.plant(plain, "/dev/shm/marker");
+        vm.plantInNoise(secret, "secret");
+        vm.plantInNoise(plain, "/dev/shm/marker");
         String sums = vm.sums();
         Path source = vm.file();
 

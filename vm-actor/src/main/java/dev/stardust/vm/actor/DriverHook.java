@@ -1,7 +1,9 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.platform.SerialLogTimes;
+import dev.stardust.vm.catalog.MemoryCost;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.host.Driver;
 import dev.stardust.vm.start.BlockingTasks.Step;
 import java.io.IOException;
@@ -23,6 +25,14 @@ record DriverHook(HostServices host) implements VmHook {
                 .filter(text -> !text.isEmpty())
                 .findFirst()
                 .orElseGet(() -> host.history.warning(vm));
+    }
+
+    @Override
+    public void expect(VmRecord vm, boolean postCopy) {
+        ResolvedSpec spec = vm.spec();
+        if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
+            host.workers.preStartShared(spec.hypervisor().has(Capability.CHILD_PROCESS), host.care.permit(vm) != null);
+        }
     }
 
     @Override

@@ -2,11 +2,8 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.vm.catalog.MemoryCost;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.start.BlockingTasks;
@@ -142,22 +139,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public void expect(VmRecord record, boolean postCopy) {
-        ResolvedSpec spec = record.spec();
-        // The creation of the machine repeats these steps, and reports their errors.
         BlockingTasks ahead = new BlockingTasks(Background.shared().executor("expect-" + record.name()));
-        var unused = drivers()
-                .admission()
-                .await(0)
-                .thenCompose(admitted -> ahead.run(() -> {
-                    if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
-                        services.workers.preStartShared(
-                                spec.hypervisor().has(Capability.CHILD_PROCESS), care().permit(record) != null);
-                    }
-                    Optional<SavedState> base = SavedState.of(spec);
-                    if (base.isPresent()) {
-                        services.memories.memory(base.get());
-                    }
-                }));
+        // The creation of the machine repeats these steps, and reports their errors.
+        var unused =
+                drivers().admission().await(0).thenCompose(admitted -> ahead.run(() -> hooks.expect(record, postCopy)));
     }
 
     CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {

@@ -9,6 +9,7 @@ import dev.stardust.vm.start.SavedMemories;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -47,6 +48,14 @@ record SavedMemoryHook(HostServices host) implements VmHook {
             machine.memory = migration.postCopy()
                     ? PostCopyMemory.create(machine.directory, machine.spec, base == null ? null : Path.of(base))
                     : base;
+        }
+    }
+
+    @Override
+    public void expect(VmRecord vm, boolean postCopy) throws IOException {
+        Optional<SavedState> base = SavedState.of(vm.spec());
+        if (base.isPresent()) {
+            host.memories.memory(base.get());
         }
     }
 

@@ -107,6 +107,9 @@ interface VmHook {
         return CompletableFuture.completedStage(null);
     }
 
+    /** Begins the slow steps of {@link #prepare} on the target, while the VM's disks are still arriving. */
+    default void expect(VmRecord vm, boolean postCopy) throws IOException {}
+
     /** Runs on the source just before it pauses the guest for the last round. {@code target} is the other host's id. */
     default CompletionStage<?> handOver(String vm, String target) {
         return CompletableFuture.completedStage(null);

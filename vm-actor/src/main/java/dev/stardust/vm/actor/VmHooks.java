@@ -133,6 +133,13 @@ final class VmHooks implements VmHook {
     }
 
     @Override
+    public void expect(VmRecord vm, boolean postCopy) throws IOException {
+        for (VmHook hook : forward) {
+            hook.expect(vm, postCopy);
+        }
+    }
+
+    @Override
     public CompletionStage<?> handOver(String vm, String target) {
         return chain(hook -> hook.handOver(vm, target));
     }
