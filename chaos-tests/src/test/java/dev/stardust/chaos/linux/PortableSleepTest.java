@@ -59,7 +59,8 @@ class PortableSleepTest {
         cli("sleep sleeper").ok();
         assertState("sleeping");
         LocalCluster.await("the guest's process exits", PortableNodes.LIMIT_MS, () -> !guest.isAlive());
-        for (Future<String> page : clients.invokeAll(Collections.<Callable<String>>nCopies(12, this::page))) {
+        // Fewer than httpd's backlog of 9, because QEMU's user network stalls connections that overflow it.
+        for (Future<String> page : clients.invokeAll(Collections.<Callable<String>>nCopies(8, this::page))) {
             assertEquals("in memory\n", page.get());
         }
 
