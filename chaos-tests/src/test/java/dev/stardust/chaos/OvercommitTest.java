@@ -98,6 +98,18 @@ class OvercommitTest {
         assertNotMergeable("b");
     }
 
+    @Test
+    void cpuRatioRefusesVmsBeyondTheLimit() throws Exception {
+        String file = "{name: many, vms: [{name: a, count: 2, memory: 16MiB}]}";
+        operator.out("cluster set cpu-ratio 0.01");
+        try {
+            operator.with("deploy", file).refused(REFUSED, "vCPUs that the cluster setting cpu-ratio allows");
+        } finally {
+            operator.out("cluster set cpu-ratio off");
+        }
+        operator.with("plan", file).ok();
+    }
+
     private static void assertNotMergeable(String vm) throws IOException {
         ProcessHandle worker =
                 ProcessHandle.of(Long.parseLong(operator.of(vm, "workerPid"))).orElseThrow();

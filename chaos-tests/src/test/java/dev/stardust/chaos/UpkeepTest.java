@@ -515,7 +515,7 @@ class UpkeepTest {
         String plan = operator.out("rebalance --dry-run");
         assertTrue(
                 plan.matches(
-                        "(?s).*\nbig-. +node-1 +node-2 .* % of its memory reserved, and node-2 has 0 %\nfixed stays: it has 'rebalance: false'\n"),
+                        "(?s).*\nbig-. +node-1 +node-2 .* on node-1, and rises from 0 % to .* MiB sent\nfixed stays: it has 'rebalance: false'\n"),
                 plan);
         operator.out("rebalance");
         operator.out("node ready node-3");

@@ -37,22 +37,63 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench cluster --vms 200",
         description = "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real"
-                + " VMs on three nodes. Needs KVM.")
+                + " VMs on three nodes. Needs KVM. With --trace, measure rebalancing instead, which needs no KVM.")
 final class ClusterCommand implements Callable<Integer> {
     private static final int HOSTS = 10_000;
     private static final int PLACED = 1_000_000;
+    private static final int MAX_SIMULATED = 1_000;
     private static final int GROUP = 50;
     private static final int START_MS = 180_000;
 
     @Option(names = "--vms", paramLabel = "N", description = "Deploy N real VMs, at most 1000 (default: 1000).")
     private int vms = 1_000;
 
+    @Option(
+            names = "--trace",
+            paramLabel = "FILE",
+            description = "Replay a load trace through the rebalancer on simulated hosts. The CSV file has a"
+                    + " line for each VM, with its load in percent of one CPU every five minutes.")
+    private Path trace;
+
+    @Option(names = "--hosts", paramLabel = "N", description = "Replay the trace on N hosts (default: 50).")
+    private int traceHosts = 50;
+
+    @Option(names = "--host-cpus", paramLabel = "N", description = "Give each of those hosts N CPUs (default: 4).")
+    private int hostCpus = 4;
+
     @Override
     public Integer call() throws IOException {
+        if (trace != null) {
+            replay();
+            return 0;
+        }
         Report report = new Report("bench-cluster", "Placement", "./stardust bench cluster --vms " + vms, System.out)
                 .add(MachineDescription.text());
         report.add(placements()).add(deployment()).write(Report.home());
         return 0;
+    }
+
+    private void replay() {
+        if (Math.min(traceHosts, hostCpus) < 1 || Math.max(traceHosts, hostCpus) > MAX_SIMULATED) {
+            throw new ToolException(ToolException.USAGE, "--hosts and --host-cpus must be from 1 to " + MAX_SIMULATED);
+        }
+        List<int[]> loads = TraceReplay.read(trace);
+        TraceReplay.Result fixed = new TraceReplay(loads, traceHosts, hostCpus).run(false);
+        TraceReplay.Result moving = new TraceReplay(loads, traceHosts, hostCpus).run(true);
+        String command = "./stardust bench cluster --trace " + trace.getFileName() + " --hosts " + traceHosts
+                + " --host-cpus " + hostCpus;
+        new Report("bench-cluster-trace", "Rebalancing", command, System.out)
+                .add(String.format(
+                        Locale.ROOT,
+                        "%,d VMs on %,d simulated hosts with %d CPUs: of %,d samples, %,d are overloaded without moves, and %,d with %,d moves.",
+                        loads.size(),
+                        traceHosts,
+                        hostCpus,
+                        (long) traceHosts * loads.get(0).length,
+                        fixed.overloaded(),
+                        moving.overloaded(),
+                        moving.moves()))
+                .write(Report.home());
     }
 
     private static String placements() {

@@ -138,13 +138,14 @@ final class MaintenanceCommands {
                 arity = "0..1",
                 description =
                         "Setting to change (default: show all). rebalance and collect turn automatic rebalancing and garbage collection"
-                                + " on or off. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
+                                + " on or off. With the value pack, rebalance empties lightly used hosts. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
                                 + " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
                                 + " dedup (on, off) controls background deduplication of guest writes, dedup-after is its delay in seconds,"
                                 + " and dedup-rate is its limit per host in MiB/s."
                                 + " overcommit (on, off) places VMs by their measured memory use."
                                 + " ksm (on, off) merges equal memory pages of VMs that start afterwards."
                                 + " cpu-baseline is the default CPU model of new VMs."
+                                + " cpu-ratio (a number, off) limits the vCPUs for each CPU of a host."
                                 + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host."
                                 + " network-subnet is the address range of all cluster networks."
                                 + " network-encryption (on, off) encrypts their traffic between the hosts of a cluster with TLS.")

@@ -46,6 +46,10 @@ public record ClusterSettings(Supplier<Member> node) {
         if ((setting == ClusterSetting.OVERCOMMIT || setting == ClusterSetting.KSM) && value.equals("on")) {
             node.get().catalog().now().requireLevel(HostEntry.DENSITY_LEVEL);
         }
+        if ((setting == ClusterSetting.CPU_RATIO && !value.equals("off"))
+                || (setting == ClusterSetting.REBALANCE && value.equals("pack"))) {
+            node.get().catalog().now().requireLevel(HostEntry.CPU_LOAD_LEVEL);
+        }
         return node.get()
                 .catalog()
                 .change(

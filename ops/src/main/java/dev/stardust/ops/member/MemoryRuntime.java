@@ -4,6 +4,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.scheduler.load.CpuPublisher;
 import dev.stardust.scheduler.pressure.PressureHost;
 import dev.stardust.scheduler.pressure.PressureMonitor;
 import dev.stardust.scheduler.pressure.UsePublisher;
@@ -25,7 +26,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Starts the components that watch a host's memory, and reports its VMs' memory at {@code /user/memory}.
+ * Starts the components that watch a host's memory and CPUs, and reports its VMs' memory at {@code /user/memory}.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -79,6 +80,7 @@ public final class MemoryRuntime {
                     new HostCaches(member, vms));
             pressure = components.add(
                     new PressureMonitor(host, meter, vms.drivers().admission()));
+            components.add(new CpuPublisher(member.identity().hostId(), member.catalog(), vms.workers()));
         }
         Lane lane = Background.shared().lane("ksm");
         components.add(lane::shutdownNow);

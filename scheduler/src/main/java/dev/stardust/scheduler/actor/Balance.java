@@ -14,12 +14,14 @@ import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.PublishedPort;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -84,7 +86,12 @@ public record Balance(HostDesk hosts) {
      * help.
      */
     public CompletionStage<Proposal> propose(Picture picture, Choice choice, int most) {
-        List<HostView> all = HostView.of(picture);
+        return propose(picture, HostView.of(picture), choice, most);
+    }
+
+    /** Proposes only migrations between these hosts. */
+    CompletionStage<Proposal> propose(Picture picture, List<HostView> all, Choice choice, int most) {
+        boolean packs = ClusterSetting.REBALANCE.in(picture).equals("pack");
         Set<String> wantedBeside = picture.vms().values().stream()
                 .map(vm -> vm.ruled().with())
                 .filter(Objects::nonNull)
@@ -95,9 +102,9 @@ public record Balance(HostDesk hosts) {
                 guessed.put(
                         name,
                         new Candidate(
-                                Demand.of(picture, vm, vm.spec().needs()),
+                                Demand.leaving(picture, vm, vm.spec().needs()),
                                 picture.placed(name).host(),
-                                (long) vm.spec().memoryMib() << 20));
+                                0));
             }
         });
         List<Candidate> free = guessed.values().stream()
@@ -107,9 +114,13 @@ public record Balance(HostDesk hosts) {
         // Plan with all VMs, to report why some stay. Also plan with only the movable VMs, so that the others do not
         // use up the limit.
         Set<String> sources = Stream.of(List.copyOf(guessed.values()), free)
-                .flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size())).stream())
+                .flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size()), packs).stream())
                 .map(RebalancePlan.Step::from)
-                .collect(Collectors.toSet());
+                .collect(Collectors.toCollection(HashSet::new));
+        // The plans above may have used up their limit on VMs that turn out to be unable to move.
+        all.stream()
+                .filter(host -> all.size() > 1 && RebalancePlan.mayGiveUpVms(host, packs))
+                .forEach(host -> sources.add(host.id()));
         Map<String, String> staying = new ConcurrentSkipListMap<>();
         Map<String, Candidate> measured = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> asked = new ArrayList<>();
@@ -129,7 +140,8 @@ public record Balance(HostDesk hosts) {
             }
         });
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-                .thenApply(done -> new Proposal(RebalancePlan.of(all, List.copyOf(measured.values()), most), staying));
+                .thenApply(done ->
+                        new Proposal(RebalancePlan.of(all, List.copyOf(measured.values()), most, packs), staying));
     }
 
     /** Returns the host that a VM can migrate to unnoticed, or fails with the reason. Internal: not part of the supported API. */
@@ -180,7 +192,11 @@ public record Balance(HostDesk hosts) {
                         if (!nat.isEmpty() && !devices.hasNoConnections()) {
                             throw stays("it may have network connections that a migration would break");
                         }
-                        return new Candidate(Demand.of(picture, vm, view.hypervisorName()), host, devices.ownBytes());
+                        return new Candidate(
+                                Demand.leaving(picture, vm, view.hypervisorName()),
+                                host,
+                                devices.ownBytes(),
+                                choice.settledMs() > 0 && Rebalancer.hasMovedRecently(picture, name));
                     });
         });
     }

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.placement.CpuNeed;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
@@ -275,12 +276,12 @@ public final class DeploymentPlan {
                     .bound(vm.host(), itsVolumes)
                     .liking(holders.of(vm));
         }
-        // A running guest may refuse to release memory, so no other VM can count on it yet.
-        int leastMib = step.change().live() ? 0 : Integer.MIN_VALUE;
+        // A running guest may refuse to release memory or CPUs, so no other VM can count on them yet.
+        int least = step.change().live() ? 0 : Integer.MIN_VALUE;
         return new Demand(
                 step.vm(),
                 host -> Math.max(
-                        leastMib,
+                        least,
                         Overcommit.appliesTo(picture, host)
                                 ? Overcommit.growthMib(picture, step.before(), vm, host)
                                 : picture.costMib(vm, host) - picture.reservedMib(step.before(), host)),
@@ -291,7 +292,8 @@ public final class DeploymentPlan {
                 Rules.NONE,
                 Map.of(),
                 Set.of(),
-                host -> picture.unfit(vm, host));
+                host -> picture.unfit(vm, host),
+                new CpuNeed(Math.max(least, vm.mostCpus() - picture.reservedCpus(step.before())), 0));
     }
 
     private void addGone() {

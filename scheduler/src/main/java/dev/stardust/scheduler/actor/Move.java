@@ -70,6 +70,11 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
 
     @Override
     public WishPlan plan(Picture picture) {
+        return planAt(picture, null);
+    }
+
+    /** See {@link ArrivalEntry} for {@code rebalancedAtMs}. */
+    WishPlan planAt(Picture picture, Long rebalancedAtMs) {
         String name = attempt.vm();
         VmEntry vm = picture.vms().get(name);
         HostView target = HostView.of(picture).stream()
@@ -95,6 +100,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 .or(() -> picture.unfit(vm, target.id()))
                 .or(() -> Overcommit.shortage(picture, target.id()))
                 .or(() -> target.forbidden(Demand.of(picture, vm, "")))
+                .or(() -> target.cpus().obstacle(vm.mostCpus()))
                 .ifPresent(obstacle -> {
                     throw new ClusterException(
                             ErrorCode.REFUSED,
@@ -113,7 +119,9 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 new ArrivalEntry(
                         attempt.epoch() + 1,
                         "it was migrated from " + picture.hostName(attempt.source()) + ", "
-                                + (why == null ? "at a user's request" : why))));
+                                + (why == null ? "at a user's request" : why),
+                        null,
+                        rebalancedAtMs)));
         List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)));
         mounts.stream().filter(VolumeMount::readOnly).forEach(mount -> {
             // From now on, the VM's reservation keeps the target's copy.

@@ -1,11 +1,16 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
@@ -17,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Rebalances the cluster automatically by migrating up to two VMs at a time. Runs on the leader, and only while no
- * other VM is migrating.
+ * Rebalances the cluster automatically by starting up to two migrations at a time. Runs on the leader, and leaves out the
+ * hosts that a VM is moving from or to.
  */
 final class Rebalancer {
     private static final Logger LOG = LoggerFactory.getLogger(Rebalancer.class);
@@ -26,6 +31,9 @@ final class Rebalancer {
 
     /** The longest pause after a check that finds nothing to migrate. */
     private static final long MAX_PAUSE_MS = 60_000;
+
+    /** The longest such pause if some hosts were left out. */
+    private static final long BUSY_PAUSE_MS = 5_000;
 
     private final Catalog catalog;
     private final Balance balance;
@@ -48,16 +56,27 @@ final class Rebalancer {
         long nowMs = nowMs();
         if ((pausedUntilMs != 0 && nowMs < pausedUntilMs)
                 || !ClusterSetting.REBALANCE.isOn(picture)
-                || !isClusterIdle(picture)) {
+                || !picture.allHaveLevel(HostEntry.UPKEEP_LEVEL)) {
             return;
         }
+        Set<String> busy = busyHosts(picture);
+        if (picture.living().stream().filter(host -> !busy.contains(host)).count() < 2) {
+            return;
+        }
+        long pauseMs = busy.isEmpty() ? MAX_PAUSE_MS : BUSY_PAUSE_MS;
         long afterMs = ClusterSetting.REBALANCE_AFTER.ms(picture);
         pausedUntilMs = nowMs + MAX_PAUSE_MS;
         triedMs.values().removeIf(at -> nowMs - at > Math.max(afterMs, MAX_PAUSE_MS));
         CompletableFuture.supplyAsync(() -> new Balance.Choice(afterMs, false, Set.copyOf(triedMs.keySet())))
-                .thenComposeAsync(choice -> balance.propose(picture, choice, AT_ONCE))
+                .thenComposeAsync(choice -> balance.propose(
+                        picture,
+                        HostView.of(picture).stream()
+                                .filter(host -> !busy.contains(host.id()))
+                                .toList(),
+                        choice,
+                        AT_ONCE))
                 .thenAccept(proposal -> {
-                    pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, MAX_PAUSE_MS) : 0);
+                    pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, pauseMs) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
                         triedMs.put(step.vm(), nowMs);
                         move.accept(
@@ -76,11 +95,23 @@ final class Rebalancer {
                 });
     }
 
-    private static boolean isClusterIdle(Picture picture) {
-        return picture.living().size() > 1
-                && picture.living().stream().allMatch(picture::isUpgraded)
-                && picture.vms().keySet().stream()
-                        .allMatch(vm -> picture.goingTo(vm).isEmpty());
+    /** Returns whether automatic rebalancing has brought a VM to its host within the last hour. */
+    static boolean hasMovedRecently(Picture picture, String vm) {
+        return picture.find(Kind.ARRIVALS, vm)
+                .filter(arrival -> arrival.epoch() == picture.placed(vm).epoch())
+                .map(ArrivalEntry::rebalancedAtMs)
+                .filter(atMs -> System.currentTimeMillis() - atMs < RebalancePlan.LOAD_MOVE_INTERVAL.toMillis())
+                .isPresent();
+    }
+
+    /** Returns the sources and targets of the running moves. Their load is about to change. */
+    static Set<String> busyHosts(Picture picture) {
+        Set<String> busy = new HashSet<>();
+        picture.placements().forEach((vm, place) -> picture.goingTo(vm).ifPresent(target -> {
+            busy.add(place.host());
+            busy.add(target);
+        }));
+        return busy;
     }
 
     private static long nowMs() {

@@ -164,6 +164,16 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
                     "it needs " + moreMib + " MiB more including overhead, but its host " + picture.hostName(host)
                             + " has " + freeMib + " MiB free. " + advice);
         }
+        HostView.find(hosts, host)
+                .cpus()
+                .obstacle(wanted.mostCpus() - before.mostCpus())
+                .ifPresent(why -> {
+                    throw refused(
+                            ErrorCode.REFUSED,
+                            wanted,
+                            "its host " + picture.hostName(host) + " " + why
+                                    + ". Migrate VMs to another host, or raise the limit with 'stardust cluster set cpu-ratio N'");
+                });
         List<PortForward> ports = new ArrayList<>(wanted.spec().hostPorts());
         before.spec().hostPorts().forEach(ports::remove);
         ports.forEach(port -> requireFree(picture, wanted, host, port));

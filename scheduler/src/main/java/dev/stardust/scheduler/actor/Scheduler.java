@@ -186,7 +186,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
-        BiConsumer<Attempt, String> move = (attempt, why) -> self.tell(new Move(attempt, why, nobody));
+        BiConsumer<Attempt, String> move =
+                (attempt, why) -> self.tell(new RebalanceMove(new Move(attempt, why, nobody)));
         var timers = context.getSystem().scheduler();
         drains = new DrainController(
                 catalog,
@@ -408,7 +409,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             return decideNext();
         }
         ActorRef<Command> self = getContext().getSelf();
-        if (m.request() instanceof Move move && move.why() != null) {
+        SchedulerRequest request = m.request() instanceof RebalanceMove automatic ? automatic.move() : m.request();
+        if (request instanceof Move move && move.why() != null) {
             events.addForVm(
                     move.attempt().vm(),
                     catalog.now().idOf(move.attempt().vm()),

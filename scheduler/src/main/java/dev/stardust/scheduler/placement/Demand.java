@@ -25,6 +25,7 @@ import java.util.function.ToIntFunction;
  * @param liking by host id, a score bonus, as a fraction of the host's memory that counts as additionally free
  * @param shunned the ids of hosts that still hold an earlier VM of the same name
  * @param unfitOn by host id, why the host cannot run the VM
+ * @param cpus the additional vCPUs and CPU load
  */
 public record Demand(
         String vm,
@@ -36,12 +37,28 @@ public record Demand(
         Rules rules,
         Map<String, Double> liking,
         Set<String> shunned,
-        Function<String, Optional<String>> unfitOn) {
+        Function<String, Optional<String>> unfitOn,
+        CpuNeed cpus) {
     /** The bonus for the host of the VM named by {@code with}. It outweighs any difference in load. */
     static final double BESIDE = 2;
 
     public Demand {
         volumes = Set.copyOf(volumes);
+    }
+
+    /** Creates a demand that needs no vCPUs. */
+    public Demand(
+            String vm,
+            ToIntFunction<String> mibOn,
+            String host,
+            String hypervisor,
+            String group,
+            Set<String> volumes,
+            Rules rules,
+            Map<String, Double> liking,
+            Set<String> shunned,
+            Function<String, Optional<String>> unfitOn) {
+        this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, unfitOn, CpuNeed.NONE);
     }
 
     /** Creates a demand that accepts any CPU. */
@@ -80,19 +97,42 @@ public record Demand(
                 vm.ruled(),
                 other == null ? Map.of() : Map.of(other.host(), BESIDE),
                 LeftBehind.hostsOf(picture, name),
-                host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)));
+                host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)),
+                CpuNeed.of(picture, vm));
+    }
+
+    /**
+     * Like {@link #of}, for a VM that may leave its host. Its memory there is what the move would free. Internal: not part
+     * of the supported API.
+     */
+    public static Demand leaving(Picture picture, VmEntry vm, String hypervisor) {
+        Demand any = of(picture, vm, hypervisor);
+        String source = picture.placed(any.vm).host();
+        int freedMib = Overcommit.freedMib(picture, vm, source);
+        return new Demand(
+                any.vm,
+                host -> host.equals(source) ? freedMib : any.mibOn.applyAsInt(host),
+                any.host,
+                any.hypervisor,
+                any.group,
+                any.volumes,
+                any.rules,
+                any.liking,
+                any.shunned,
+                any.unfitOn,
+                any.cpus);
     }
 
     /** Returns a copy that requires the named host, if any, and the host of these volumes. */
     public Demand bound(String hostName, Set<String> itsVolumes) {
-        return new Demand(vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned, unfitOn);
+        return new Demand(vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned, unfitOn, cpus);
     }
 
     /** Returns a copy with additional host bonuses. */
     public Demand liking(Map<String, Double> more) {
         Map<String, Double> all = new HashMap<>(more);
         liking.forEach((id, share) -> all.merge(id, share, Math::max));
-        return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned, unfitOn);
+        return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned, unfitOn, cpus);
     }
 
     /**

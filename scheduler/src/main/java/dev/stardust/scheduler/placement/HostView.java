@@ -2,6 +2,8 @@ package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.CpuUseEntry;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
@@ -17,8 +19,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A host as the placement algorithm sees it. The values come from the cluster state, so decisions depend on reserved
- * memory and not on measured use, except with {@link Overcommit}.
+ * A host as the placement algorithm sees it. The values come from the cluster state, which has reserved
+ * memory, measured memory only with {@link Overcommit}, and the smoothed CPU load.
  *
  * @param id the host's id
  * @param name the host's name
@@ -32,6 +34,7 @@ import java.util.Set;
  * @param drained whether it is drained, and so takes no new VMs
  * @param labels the labels that VMs can require or prefer
  * @param diskFull whether its disk is full
+ * @param cpus its reserved vCPUs and its CPU load
  */
 public record HostView(
         String id,
@@ -45,11 +48,42 @@ public record HostView(
         Set<String> volumes,
         boolean drained,
         Map<String, String> labels,
-        boolean diskFull) {
+        boolean diskFull,
+        HostCpus cpus) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
         groups = Map.copyOf(groups);
         volumes = Set.copyOf(volumes);
+    }
+
+    /** Creates a view of a host whose CPUs are unknown. */
+    public HostView(
+            String id,
+            String name,
+            HostState state,
+            int memoryMib,
+            int usedMib,
+            int vms,
+            List<String> hypervisors,
+            Map<String, Integer> groups,
+            Set<String> volumes,
+            boolean drained,
+            Map<String, String> labels,
+            boolean diskFull) {
+        this(
+                id,
+                name,
+                state,
+                memoryMib,
+                usedMib,
+                vms,
+                hypervisors,
+                groups,
+                volumes,
+                drained,
+                labels,
+                diskFull,
+                HostCpus.UNKNOWN);
     }
 
     /** Creates a view of a host whose disk is not full. */
@@ -101,6 +135,9 @@ public record HostView(
     public static List<HostView> of(Picture picture) {
         Map<String, Integer> used = new HashMap<>();
         Map<String, Integer> count = new HashMap<>();
+        Map<String, CpuNeed> cpus = new HashMap<>();
+        Map<String, CpuUseEntry.Use> loads = CpuUseEntry.ofVms(picture);
+        boolean limitsCpus = ClusterSetting.CPU_RATIO.isOn(picture);
         Map<String, Map<String, Integer>> groups = new HashMap<>();
         Map<String, Set<String>> volumes = new HashMap<>();
         picture.volumes().forEach((name, volume) -> volumes.computeIfAbsent(volume.host(), host -> new HashSet<>())
@@ -112,8 +149,13 @@ public record HostView(
             }
             String host = placement.host();
             used.merge(host, Overcommit.placedMib(picture, entry, host), Integer::sum);
+            CpuNeed need = new CpuNeed(
+                    limitsCpus ? picture.reservedCpus(entry) : 0,
+                    loads.getOrDefault(vm, CpuUseEntry.Use.NONE).wanted());
+            cpus.merge(host, need, CpuNeed::plus);
             picture.goingTo(vm).filter(to -> !to.equals(host)).ifPresent(to -> {
                 used.merge(to, Overcommit.needMib(picture, entry, to), Integer::sum);
+                cpus.merge(to, need, CpuNeed::plus);
                 join(groups, to, entry.group());
             });
             count.merge(host, 1, Integer::sum);
@@ -133,7 +175,8 @@ public record HostView(
                         volumes.getOrDefault(id, Set.of()),
                         picture.all(Kind.DRAINS).containsKey(id),
                         picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()),
-                        picture.full().contains(id))));
+                        picture.full().contains(id),
+                        HostCpus.of(picture, id, cpus.getOrDefault(id, CpuNeed.NONE)))));
         return views;
     }
 
@@ -184,7 +227,8 @@ public record HostView(
         return demand.unfitOn()
                 .apply(id)
                 .or(() -> forbidden(demand))
-                .or(() -> full(demand.mibOn().applyAsInt(id)));
+                .or(() -> full(demand.mibOn().applyAsInt(id)))
+                .or(() -> cpus.obstacle(demand.cpus().vcpus()));
     }
 
     /** Like {@link #obstacle}, but checks only the VM's placement rules and leftover disks. */
@@ -220,7 +264,7 @@ public record HostView(
     /** Returns this host as it is during its drain. */
     HostView whenDrained() {
         return new HostView(
-                id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, true, labels, diskFull);
+                id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, true, labels, diskFull, cpus);
     }
 
     /** Returns this host with the VM added. */
@@ -252,6 +296,7 @@ public record HostView(
                 moreVolumes,
                 drained,
                 labels,
-                diskFull);
+                diskFull,
+                cpus.changed(demand.cpus(), by));
     }
 }

@@ -295,7 +295,8 @@ public record MovePlan(
                 first.shunned(),
                 host -> each.stream()
                         .flatMap(vm -> byId.get(host).obstacle(vm).map(why -> why + ", for VM " + vm.vm()).stream())
-                        .findFirst());
+                        .findFirst(),
+                each.stream().map(Demand::cpus).reduce(CpuNeed.NONE, CpuNeed::plus));
     }
 
     /** Returns the id of the best host other than the VM's own. Fails with REFUSED if no host fits. */

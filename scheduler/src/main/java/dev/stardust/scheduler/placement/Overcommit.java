@@ -81,6 +81,19 @@ public final class Overcommit {
                 .orElseGet(() -> picture.reservedMib(vm, host));
     }
 
+    /** Returns the memory that a VM's own host gets back when the VM leaves. */
+    static int freedMib(Picture picture, VmEntry vm, String host) {
+        if (!appliesTo(picture, host)) {
+            return picture.costMib(vm, host);
+        }
+        int placedMib = placedMib(picture, vm, host);
+        return placedMib > 0
+                ? placedMib
+                : use(picture, host)
+                        .map(use -> use.largestMib().get(vm.spec().name()))
+                        .orElseGet(() -> needMib(picture, vm, host));
+    }
+
     /** Returns a host's measured use and its reserve; 0 without overcommit. */
     static int hostMib(Picture picture, String host) {
         return appliesTo(picture, host)

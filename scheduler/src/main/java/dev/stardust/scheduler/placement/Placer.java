@@ -96,8 +96,9 @@ public final class Placer {
             HostView host = each.next();
             if (host.obstacle(demand).isEmpty()) {
                 fitting.add(host);
-                flawless +=
-                        host.members(demand.group()) + host.lacks(demand.rules().prefer()) == 0 ? 1 : 0;
+                int flaws =
+                        host.members(demand.group()) + host.lacks(demand.rules().prefer());
+                flawless += flaws == 0 && !host.cpus().isOverloaded() ? 1 : 0;
             }
         }
         return fitting;
@@ -115,9 +116,10 @@ public final class Placer {
         return host.obstacle(demand);
     }
 
-    /** Returns the host's score: the fraction of its memory that stays free, plus its bonus. */
+    /** Returns the host's score: the fraction of its memory that stays free, plus its bonus, less 1 if its CPUs are overloaded. */
     private static double freeShareAfter(HostView host, Demand demand) {
         return (host.freeMib() - demand.mibOn().applyAsInt(host.id())) / (double) host.memoryMib()
-                + demand.liking().getOrDefault(host.id(), 0.0);
+                + demand.liking().getOrDefault(host.id(), 0.0)
+                - (host.cpus().isOverloaded() ? 1 : 0);
     }
 }

@@ -1,19 +1,23 @@
 package dev.stardust.scheduler.placement;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
 /**
  * Chooses the migrations that improve a cluster's balance. Has no side effects.
  *
  * <p>The goals are to reduce, in order of priority: VMs on hosts that their rules forbid, pairs of VMs of one group on
- * one host, missed preferred labels, and the sum of the squared host loads. Each migration improves one goal without
- * harming a higher one, so rebalancing terminates.
+ * one host, missed preferred labels, the load of hosts with overloaded CPUs, and the sum of the squared memory loads.
+ * {@link PackPlan} can replace the last goal. Each migration improves one goal without harming a higher one, so
+ * rebalancing terminates.
  */
 public final class RebalancePlan {
     /** The smallest difference in load between two hosts that justifies a migration. */
@@ -25,8 +29,23 @@ public final class RebalancePlan {
     /** When only load matters, this many of the least loaded suitable hosts are considered as targets. */
     private static final int TARGETS = 8;
 
-    /** A VM that may be migrated, the id of its host, and an estimate of the bytes to send. */
-    public record Candidate(Demand demand, String host, long bytes) {}
+    /** A VM is not moved for load again within this time. A move must also pay off within it. */
+    public static final Duration LOAD_MOVE_INTERVAL = Duration.ofHours(1);
+
+    /** The CPU time of a migration on both hosts. The benchmark's first move takes 18 s for about 1 GiB in use. */
+    private static final double CPU_SECONDS_PER_GIB = 20;
+
+    /**
+     * A VM that may be migrated, the id of its host, and an estimate of the bytes to send.
+     *
+     * @param movedRecently whether only its placement rules may move it
+     */
+    public record Candidate(Demand demand, String host, long bytes, boolean movedRecently) {
+        /** Creates a VM that may also move for load. */
+        public Candidate(Demand demand, String host, long bytes) {
+            this(demand, host, bytes, false);
+        }
+    }
 
     /** A migration between the hosts with these ids. */
     public record Step(String vm, String from, String to, long bytes, String why) {}
@@ -35,14 +54,16 @@ public final class RebalancePlan {
         REQUIRED,
         SPREAD,
         PREFERRED,
-        LOAD
+        CPU,
+        MEMORY
     }
 
     private record Offer(Candidate vm, HostView from, HostView to, Reason reason, double gainPerByte) {}
 
     private static final Comparator<Offer> BEST = Comparator.comparing(Offer::reason)
-            .thenComparingInt(offer ->
-                    offer.reason() == Reason.LOAD ? offer.vm().demand().rules().priority() : 0)
+            .thenComparingInt(offer -> offer.reason().compareTo(Reason.CPU) >= 0
+                    ? offer.vm().demand().rules().priority()
+                    : 0)
             .thenComparingDouble(offer -> -offer.gainPerByte())
             .thenComparing(offer -> offer.vm().demand().vm());
 
@@ -50,6 +71,11 @@ public final class RebalancePlan {
 
     /** Returns up to {@code most} migrations, best first. No VM moves twice. */
     public static List<Step> of(List<HostView> hosts, List<Candidate> candidates, int most) {
+        return of(hosts, candidates, most, false);
+    }
+
+    /** With {@code packs}, empties lightly used hosts instead of evening out memory. Internal: not part of the supported API. */
+    public static List<Step> of(List<HostView> hosts, List<Candidate> candidates, int most, boolean packs) {
         Map<String, HostView> open = new TreeMap<>();
         hosts.stream().filter(host -> host.closed().isEmpty()).forEach(host -> open.put(host.id(), host));
         List<Candidate> left = new ArrayList<>(candidates);
@@ -59,8 +85,14 @@ public final class RebalancePlan {
             List<HostView> emptiestFirst = open.values().stream()
                     .sorted(Comparator.comparingDouble(HostView::load))
                     .toList();
+            List<HostView> idlestFirst = open.values().stream()
+                    .sorted(Comparator.comparingDouble(host -> host.cpus().load()))
+                    .toList();
             Offer best = left.stream()
-                    .flatMap(vm -> offers(vm, open.get(vm.host()), emptiestFirst))
+                    .flatMap(vm -> Stream.concat(
+                            offers(vm, open.get(vm.host()), emptiestFirst),
+                            cpuOffers(vm, open.get(vm.host()), idlestFirst)))
+                    .filter(offer -> !packs || offer.reason() != Reason.MEMORY)
                     .min(BEST)
                     .orElse(null);
             if (best == null) {
@@ -73,7 +105,16 @@ public final class RebalancePlan {
             open.put(best.to().id(), best.to().with(demand));
             left.remove(best.vm());
         }
-        return steps;
+        PackPlan pack = new PackPlan(open, left);
+        for (boolean more = packs; more && steps.size() < most; ) {
+            more = steps.addAll(pack.emptyNextHost());
+        }
+        return steps.subList(0, Math.min(most, steps.size()));
+    }
+
+    /** Returns whether a host's own load is a reason to move VMs away. Internal: not part of the supported API. */
+    public static boolean mayGiveUpVms(HostView host, boolean packs) {
+        return host.cpus().isOverloaded() || (packs && host.load() <= PackPlan.LIGHT);
     }
 
     private static Stream<Offer> offers(Candidate vm, HostView from, List<HostView> emptiestFirst) {
@@ -105,10 +146,48 @@ public final class RebalancePlan {
         } else if (labels != 0) {
             reason = labels > 0 ? Reason.PREFERRED : null;
         } else {
-            reason = gain > 0 && from.load() - to.load() >= GAP ? Reason.LOAD : null;
+            reason = gain > 0 && from.load() - to.load() >= GAP && mayMoveForLoad(vm, from, to, false)
+                    ? Reason.MEMORY
+                    : null;
         }
         return Optional.ofNullable(reason)
                 .map(found -> new Offer(vm, from, to, found, gain / (LEAST_BYTES + vm.bytes())));
+    }
+
+    private static Stream<Offer> cpuOffers(Candidate vm, HostView from, List<HostView> idlestFirst) {
+        CpuNeed need = vm.demand().cpus();
+        double reliefSeconds = (double) need.millicores() / HostCpus.MILLICORES * LOAD_MOVE_INTERVAL.toSeconds();
+        if (!from.cpus().isOverloaded()
+                || need.millicores() < HostCpus.NEGLIGIBLE
+                || reliefSeconds < CPU_SECONDS_PER_GIB * vm.bytes() / (1 << 30)) {
+            return Stream.empty();
+        }
+        return idlestFirst.stream()
+                .filter(to -> mayMoveForLoad(vm, from, to, true))
+                .limit(TARGETS)
+                .map(to -> new Offer(
+                        vm, from, to, Reason.CPU, cpuGain(from.cpus(), to.cpus(), need) / (LEAST_BYTES + vm.bytes())))
+                .filter(offer -> offer.gainPerByte() > 0);
+    }
+
+    /** Returns whether a move harms no placement rule, and leaves the target's CPUs enough capacity. */
+    static boolean mayMoveForLoad(Candidate vm, HostView from, HostView to, boolean forCpu) {
+        Demand demand = vm.demand();
+        return !vm.movedRecently()
+                && !to.id().equals(from.id())
+                && to.cpus().hasCapacity(demand.cpus(), from.cpus(), forCpu)
+                && to.members(demand.group()) <= Math.max(0, from.members(demand.group()) - 1)
+                && to.lacks(demand.rules().prefer())
+                        <= from.lacks(demand.rules().prefer())
+                && to.obstacle(demand).isEmpty();
+    }
+
+    private static double cpuGain(HostCpus from, HostCpus to, CpuNeed vm) {
+        return cpuCost(from) + cpuCost(to) - cpuCost(from.changed(vm, -1)) - cpuCost(to.changed(vm, 1));
+    }
+
+    private static double cpuCost(HostCpus cpus) {
+        return cpus.load() * cpus.load() * cpus.count();
     }
 
     private static double loadCost(HostView host, int moreMib) {
@@ -126,9 +205,23 @@ public final class RebalancePlan {
                 from.name() + " has " + from.members(group) + " VMs of " + group + ", and " + to.name() + " has "
                         + to.members(group);
             case PREFERRED -> to.name() + " has labels that the VM prefers";
-            case LOAD ->
-                from.name() + " has " + Math.round(100 * from.load()) + " % of its memory reserved, and " + to.name()
-                        + " has " + Math.round(100 * to.load()) + " %";
+            case CPU -> figures("CPU load", host -> host.cpus().load(), offer.vm(), from, to);
+            case MEMORY -> figures("reserved memory", HostView::load, offer.vm(), from, to);
         };
+    }
+
+    /** Describes a load of both hosts before and after a move, and the move's size. */
+    static String figures(String name, ToDoubleFunction<HostView> load, Candidate vm, HostView from, HostView to) {
+        return String.format(
+                Locale.ROOT,
+                "%s falls from %.0f %% to %.0f %% on %s, and rises from %.0f %% to %.0f %% on %s, for about %d MiB sent",
+                name,
+                100 * load.applyAsDouble(from),
+                100 * load.applyAsDouble(from.without(vm.demand())),
+                from.name(),
+                100 * load.applyAsDouble(to),
+                100 * load.applyAsDouble(to.with(vm.demand())),
+                to.name(),
+                Math.max(1, vm.bytes() >> 20));
     }
 }

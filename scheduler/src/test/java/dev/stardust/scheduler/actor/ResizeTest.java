@@ -13,10 +13,12 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.DeviceEdits;
 import dev.stardust.vm.catalog.GuardEntry;
@@ -178,6 +180,18 @@ final class ResizeTest {
     private static void assertRefused(String reason, Executable request) {
         String message = assertThrows(ClusterException.class, request).getMessage();
         assertTrue(message.contains(reason), message);
+    }
+
+    @Test
+    void cpuRatioLimitsGrowthAndMovesButNotOtherChanges() {
+        write(ClusterSetting.CPU_RATIO.set("1"));
+        assertRefused("1 of the 2 vCPUs", () -> reserve(vm().spec().sized(3, 256)));
+        assertRefused("1 of the 2 vCPUs", () -> deploy(FAILS_OVER + ", cpus: 3"));
+        deploy(FAILS_OVER + ", cpus: 2");
+        write(ClusterSetting.CPU_RATIO.set("0.5"));
+        deploy(FAILS_OVER + ", cpus: 2, memory: 512MiB");
+        Attempt toB = new Attempt("m", "web", "a", "b", picture().placed("web").epoch());
+        assertRefused("0 of the 1 vCPUs", () -> new Move(toB, null).plan(picture()));
     }
 
     @Test

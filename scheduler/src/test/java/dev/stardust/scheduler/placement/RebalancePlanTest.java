@@ -57,8 +57,13 @@ final class RebalancePlanTest {
                 new RebalancePlan.Candidate(vm("heavy", 300, "", Map.of(), Map.of()), "a", 200 << 20),
                 new RebalancePlan.Candidate(vm("light", 300, "", Map.of(), Map.of()), "a", 1 << 20));
         assertEquals(
-                List.of(new RebalancePlan.Step(
-                        "light", "a", "b", 1 << 20, "a has 60 % of its memory reserved, and b has 0 %")),
+                List.of(
+                        new RebalancePlan.Step(
+                                "light",
+                                "a",
+                                "b",
+                                1 << 20,
+                                "reserved memory falls from 60 % to 30 % on a, and rises from 0 % to 30 % on b, for about 1 MiB sent")),
                 RebalancePlan.of(loaded(List.of(host("a", 1000, "x"), host("b", 1000, "x")), vms), vms, 10));
         assertEquals(
                 List.of(), RebalancePlan.of(loaded(List.of(host("a", 4000, "x"), host("b", 4000, "x")), vms), vms, 10));

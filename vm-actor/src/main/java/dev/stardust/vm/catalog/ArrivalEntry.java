@@ -9,8 +9,14 @@ import java.util.List;
  *
  * @param why the reason, as shown to the user
  * @param woken true if a user has woken the VM since the migration began, so that it must not return to sleep; else null
+ * @param rebalancedAtMs when automatic rebalancing began the move, in milliseconds since 1970; null for other moves
  */
-public record ArrivalEntry(long epoch, String why, Boolean woken) {
+public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs) {
+    /** Creates the entry of a move that automatic rebalancing did not begin. */
+    public ArrivalEntry(long epoch, String why, Boolean woken) {
+        this(epoch, why, woken, null);
+    }
+
     /** Creates the entry of a VM that no user has woken. */
     public ArrivalEntry(long epoch, String why) {
         this(epoch, why, null);
@@ -27,7 +33,8 @@ public record ArrivalEntry(long epoch, String why, Boolean woken) {
                 List.of(picture.unchanged(Kind.ARRIVALS, vm)),
                 picture.find(Kind.ARRIVALS, vm).stream()
                         .filter(entry -> entry.woken == null)
-                        .map(entry -> Kind.ARRIVALS.put(vm, new ArrivalEntry(entry.epoch, entry.why, true)))
+                        .map(entry -> Kind.ARRIVALS.put(
+                                vm, new ArrivalEntry(entry.epoch, entry.why, true, entry.rebalancedAtMs)))
                         .toList(),
                 null);
     }

@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 
 /** The cluster-wide settings that {@code stardust cluster set} changes. */
 public enum ClusterSetting {
-    /** Whether VMs are rebalanced automatically. */
-    REBALANCE("on", "on|off", "on or off"),
+    /** Whether VMs are rebalanced automatically. With {@code pack}, lightly used hosts are emptied. */
+    REBALANCE("on", "on|off|pack", "on, off or pack"),
     /** Seconds that a VM must have run on its host before automatic rebalancing may move it. */
     REBALANCE_AFTER("300", "[1-9][0-9]{0,5}", "a number of seconds"),
     /** Whether garbage collection runs automatically. */
@@ -23,6 +23,11 @@ public enum ClusterSetting {
     VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds"),
     /** The CPU level of new VMs that do not specify one. */
     CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels())),
+    /** The vCPUs that a host may have for each of its CPUs. */
+    CPU_RATIO(
+            "off",
+            "off|(?=.*[1-9])[0-9]{1,3}([.][0-9]{1,2})?",
+            "off, or a number of vCPUs for each host CPU from 0.01 to 999.99, such as 4 or 1.5"),
     /** Whether a VM with Secure Boot gets its regions only on a host that booted with UEFI Secure Boot. */
     HOST_SECURE_BOOT("off", "on|off", "on or off"),
     /** Whether guest writes are deduplicated in the background. */
@@ -79,9 +84,9 @@ public enum ClusterSetting {
         return picture.find(Kind.SETTINGS, label()).orElse(usual);
     }
 
-    /** Returns the value of an on/off setting. */
+    /** Returns whether the setting has a value other than {@code off}. */
     public boolean isOn(Picture picture) {
-        return in(picture).equals("on");
+        return !in(picture).equals("off");
     }
 
     /** Returns the value of a duration setting in milliseconds. */

@@ -80,8 +80,11 @@ public record HostEntry(
     /** Adds post-copy, and live migrations with shared volumes and open guest sessions. */
     public static final int LIVE_MOVE_LEVEL = 11;
 
+    /** Adds reports of CPU load, packing, and the limit on the vCPUs of a host. */
+    public static final int CPU_LOAD_LEVEL = 12;
+
     /** The feature level of this version. */
-    public static final int LEVEL = LIVE_MOVE_LEVEL;
+    public static final int LEVEL = CPU_LOAD_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

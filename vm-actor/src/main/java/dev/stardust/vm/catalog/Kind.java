@@ -44,6 +44,9 @@ public final class Kind<T> {
     /** Internal: not part of the supported API. */
     public static final Kind<MemoryUseEntry> MEMORY_USE = json("memory-use/", MemoryUseEntry.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<CpuUseEntry> CPU_USE = json("cpu-use/", CpuUseEntry.class);
+
     /** Written to request garbage collection when a host has released chunks that no entry referenced. */
     public static final Kind<Boolean> GARBAGE = json("garbage/", Boolean.class);
 
@@ -136,6 +139,7 @@ public final class Kind<T> {
             FENCED,
             FULL,
             MEMORY_USE,
+            CPU_USE,
             GARBAGE,
             GUARDS,
             ARRIVALS,

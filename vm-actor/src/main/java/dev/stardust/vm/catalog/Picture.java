@@ -369,19 +369,28 @@ public final class Picture {
     /** Like {@link #costMib}, but for the larger size while the VM is being resized or a rolling update may change it. */
     public int reservedMib(VmEntry vm, String host) {
         ResizeEntry resize = all(Kind.RESIZES).get(vm.spec().name());
-        int changingMib = Math.max(resize == null ? 0 : costMib(resize.wanted(), host), rolloutMib(vm, host));
+        int rolloutMib = otherInRollout(vm).map(other -> costMib(other, host)).orElse(0);
+        int changingMib = Math.max(resize == null ? 0 : costMib(resize.wanted(), host), rolloutMib);
         return Math.max(costMib(vm, host) + vm.heldMib() - vm.spec().memoryMib(), changingMib);
     }
 
-    /** Returns the cost of the entry that a rolling update has yet to write or may roll back to, or 0. */
-    private int rolloutMib(VmEntry vm, String host) {
+    /** Like {@link #reservedMib}, for vCPUs. Internal: not part of the supported API. */
+    public int reservedCpus(VmEntry vm) {
+        Optional<VmEntry> resized = find(Kind.RESIZES, vm.spec().name()).map(ResizeEntry::wanted);
+        return Math.max(
+                vm.mostCpus(),
+                Math.max(
+                        resized.map(VmEntry::mostCpus).orElse(0),
+                        otherInRollout(vm).map(VmEntry::mostCpus).orElse(0)));
+    }
+
+    /** Returns the entry that a rolling update has yet to write or may roll back to. */
+    private Optional<VmEntry> otherInRollout(VmEntry vm) {
         return find(Kind.ROLLOUTS, vm.deployment())
                 .filter(RolloutEntry::active)
                 .flatMap(rollout -> find(
                         Kind.ROLLOUT_STEPS, vm.deployment() + "/" + vm.spec().name()))
-                .map(RolloutEntry.Step::other)
-                .map(other -> costMib(other, host))
-                .orElse(0);
+                .map(RolloutEntry.Step::other);
     }
 
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */

@@ -45,6 +45,7 @@ public final class Roots {
             Kind.FENCED,
             Kind.FULL,
             Kind.MEMORY_USE,
+            Kind.CPU_USE,
             Kind.GARBAGE,
             Kind.GUARDS,
             Kind.ARRIVALS,

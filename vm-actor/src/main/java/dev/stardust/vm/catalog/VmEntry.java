@@ -208,6 +208,11 @@ public record VmEntry(
         return first == null || deployment.isEmpty() ? nowMib : Math.max(nowMib, size.applyAsInt(first));
     }
 
+    /** Returns the VM's vCPUs, now or after its next boot. Internal: not part of the supported API. */
+    public int mostCpus() {
+        return largestMib(each -> each.cpus().count());
+    }
+
     /** Returns this entry after the VM's host has taken it. */
     public VmEntry confirmed() {
         return awaitsHost() ? running(revision.confirmed()) : this;

@@ -21,11 +21,17 @@ public final class SleepOps {
 
     public static final String OPEN_PORTS = "sleep.openPorts";
 
-    /** Returns the two following metrics, which have the guest agent's names, as the host measures them. */
+    /** Returns the following metrics as the host measures them. The first two have the guest agent's names. */
     public static final String ACTIVITY = "sleep.activity";
 
     public static final String BUSY_MS = "cpu_busy_ms";
     public static final String SENT_BYTES = "network_sent_bytes";
+
+    /** The time that the machine's threads have waited for a CPU. Older workers omit it. */
+    public static final String WAITING_MS = "cpu_waiting_ms";
+
+    /** An argument of {@link #ACTIVITY}. If true, the devices are not queried, and {@link #SENT_BYTES} is 0. */
+    public static final String ONLY_CPU = "onlyCpu";
 
     private SleepOps() {}
 }

@@ -20,27 +20,21 @@ import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerOp;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /** Executes the operations of {@link SleepOps}. */
 final class SleepHandlers {
     private static final int MAX_STATE_BYTES = 15 << 20;
     private static final int PIECE_PAGES = SleepFile.PIECE_BYTES / DirtyBitmap.PAGE_SIZE;
     private static final NativeBuffer ZERO_PAGE = new NativeBuffer(DirtyBitmap.PAGE_SIZE);
-
-    /** The position of utime in {@code /proc/PID/stat}, counted from the state. It is followed by stime. */
-    private static final int USER_TICKS = 11;
-
-    private static final int MS_PER_TICK = 10;
 
     private SleepHandlers() {}
 
@@ -56,7 +50,10 @@ final class SleepHandlers {
                         MoveHandlers.op(
                                 (vm, args) -> vm.machineAs(QemuMachine.class).publishPorts(true)),
                 SleepOps.ACTIVITY,
-                        (args, vm, events) -> vm.machine().devices().thenApply(devices -> activity(vm, devices)));
+                        (args, vm, events) -> args.path(SleepOps.ONLY_CPU).asBoolean()
+                                ? CompletableFuture.completedStage(vm)
+                                        .thenApply(machine -> activity(machine, List.of()))
+                                : vm.machine().devices().thenApply(devices -> activity(vm, devices)));
     }
 
     private static void suspend(HostedMachine vm) {
@@ -152,25 +149,16 @@ final class SleepHandlers {
     }
 
     private static JsonNode activity(HostedMachine vm, List<DeviceReport> devices) {
-        long busyMs = vm.machine() instanceof QemuMachine qemu
-                ? cpuMs("/proc/" + qemu.processId())
-                : vm.machineAs(KvmMachine.class).vcpuThreads().stream()
-                        .mapToLong(thread -> cpuMs("/proc/self/task/" + thread))
-                        .sum();
+        ProcessorTime cpu = vm.machine() instanceof QemuMachine qemu
+                ? ProcessorTime.ofProcess(qemu.processId())
+                : ProcessorTime.ofOwnThreads(vm.machineAs(KvmMachine.class).vcpuThreads());
         long sentBytes = devices.stream()
                 .filter(device -> device.name().startsWith("network"))
                 .mapToLong(device -> device.metrics().counters().getOrDefault("transmit.bytes", 0L))
                 .sum();
-        return WorkerCodec.emptyBody().put(SleepOps.BUSY_MS, busyMs).put(SleepOps.SENT_BYTES, sentBytes);
-    }
-
-    private static long cpuMs(String task) {
-        try {
-            String stat = Files.readString(Path.of(task, "stat"), StandardCharsets.ISO_8859_1);
-            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-            return (Long.parseLong(fields[USER_TICKS]) + Long.parseLong(fields[USER_TICKS + 1])) * MS_PER_TICK;
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return WorkerCodec.emptyBody()
+                .put(SleepOps.BUSY_MS, cpu.busyMs())
+                .put(SleepOps.WAITING_MS, cpu.waitingMs())
+                .put(SleepOps.SENT_BYTES, sentBytes);
     }
 }

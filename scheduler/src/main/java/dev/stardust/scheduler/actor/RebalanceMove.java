@@ -1,0 +1,17 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.vm.catalog.Picture;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/** A migration that automatic rebalancing requests. It never leaves the leader. */
+record RebalanceMove(Move move) implements SchedulerRequest {
+    @Override
+    public ActorRef<Scheduler.Decided> replyTo() {
+        return move.replyTo();
+    }
+
+    @Override
+    public WishPlan plan(Picture picture) {
+        return move.planAt(picture, System.currentTimeMillis());
+    }
+}

@@ -1,0 +1,81 @@
+package dev.stardust.scheduler.load;
+
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.LeaseKeeper;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CpuUseEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+
+/** Keeps the {@link CpuUseEntry} of a Linux host current. Internal: not part of the supported API. */
+public final class CpuPublisher implements AutoCloseable {
+    private static final long POLL_MS = 1_000;
+    private static final long MAX_INTERVAL_MS = 60_000;
+
+    /** The number of samples within the time constant of the moving average. */
+    private static final int SAMPLES = 20;
+
+    private final String host;
+    private final Catalog catalog;
+    private final CpuMeter meter;
+    private final CpuReport report;
+    private final Lane lane = Background.shared().lane("cpu-use");
+
+    public CpuPublisher(String host, Catalog catalog, Workers workers) {
+        this.host = host;
+        this.catalog = catalog;
+        meter = new CpuMeter(workers);
+        report = new CpuReport(host);
+        lane.every(POLL_MS, "reporting CPU use", this::poll);
+    }
+
+    private void poll() {
+        Picture picture = catalog.now();
+        if (meter.sinceLastMs() < Math.min(MAX_INTERVAL_MS, CpuReport.smoothingMs(picture) / SAMPLES)
+                || !picture.living().contains(host)) {
+            return;
+        }
+        if (!picture.allHaveLevel(HostEntry.CPU_LOAD_LEVEL)) {
+            picture.find(Kind.CPU_USE, host).ifPresent(stale -> write(Kind.CPU_USE.delete(host)));
+            return;
+        }
+        try {
+            meter.measure(vm -> picture.isOn(vm, host) && !isContainer(picture, vm))
+                    .flatMap(sample -> report.add(picture, sample))
+                    .ifPresent(entry -> write(
+                            new Op.Put(Kind.CPU_USE.key(host), Kind.CPU_USE.write(entry), LeaseKeeper.leaseOf(host))));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static boolean isContainer(Picture picture, String vm) {
+        return picture.find(Kind.VMS, vm)
+                .filter(entry -> entry.spec().hypervisor() == Hypervisor.CONTAINER)
+                .isPresent();
+    }
+
+    private void write(Op op) {
+        String lease = LeaseKeeper.leaseOf(host);
+        catalog.change(
+                        "reporting CPU use",
+                        picture -> new Change<>(List.of(new Compare.LeaseAlive(lease)), List.of(op), null))
+                .toCompletableFuture()
+                .join();
+    }
+
+    @Override
+    public void close() {
+        lane.shutdownNow();
+    }
+}

@@ -1,0 +1,28 @@
+package dev.stardust.scheduler.placement;
+
+import dev.stardust.vm.catalog.CpuUseEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+
+/**
+ * What a VM adds to the CPUs of a host. Internal: not part of the supported API.
+ *
+ * @param millicores its measured load, in thousandths of one CPU
+ */
+public record CpuNeed(int vcpus, int millicores) {
+    static final CpuNeed NONE = new CpuNeed(0, 0);
+
+    static CpuNeed of(Picture picture, VmEntry vm) {
+        String name = vm.spec().name();
+        return new CpuNeed(
+                vm.mostCpus(),
+                picture.find(Kind.PLACEMENTS, name)
+                        .map(place -> CpuUseEntry.of(picture, place.host()).wanted(name))
+                        .orElse(0));
+    }
+
+    CpuNeed plus(CpuNeed more) {
+        return new CpuNeed(vcpus + more.vcpus, millicores + more.millicores);
+    }
+}

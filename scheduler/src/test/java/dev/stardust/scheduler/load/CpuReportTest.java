@@ -1,0 +1,78 @@
+package dev.stardust.scheduler.load;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.CpuUseEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Placement;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class CpuReportTest {
+    private static final long MINUTE_MS = 60_000;
+    private static final CpuUseEntry.Use HALF_STARVED = new CpuUseEntry.Use(500, 500);
+
+    private final TestCluster cluster =
+            new TestCluster().host("a", 2, 4096).host("b", 2, 4096).vm("x", "a", 64);
+    private final Map<String, CpuReport> reports = Map.of("a", new CpuReport("a"), "b", new CpuReport("b"));
+
+    /** Returns the number of writes. */
+    private int run(String host, int minutes, int idle, Map<String, CpuUseEntry.Use> vms) {
+        int writes = 0;
+        for (int i = 0; i < minutes; i++) {
+            Optional<CpuUseEntry> entry =
+                    reports.get(host).add(cluster.picture(), new CpuReport.Sample(MINUTE_MS, idle, vms));
+            entry.ifPresent(changed -> cluster.write(Kind.CPU_USE.put(host, changed)));
+            writes += entry.isPresent() ? 1 : 0;
+        }
+        return writes;
+    }
+
+    private int load(String host) {
+        return HostView.find(HostView.of(cluster.picture()), host)
+                .cpus()
+                .taken()
+                .millicores();
+    }
+
+    @Test
+    void aSpikeCountsLittleAndASteadyLoadIsNotWrittenAgain() {
+        assertEquals(0, run("a", 100, 1_950, Map.of("x", CpuUseEntry.Use.NONE)));
+        run("a", 3, 1_400, Map.of("x", HALF_STARVED));
+        assertEquals(140, load("a"), 40);
+        run("a", 200, 1_400, Map.of("x", HALF_STARVED));
+        assertEquals(1_000, load("a"), 100);
+        assertEquals(0, run("a", 100, 1_400, Map.of("x", HALF_STARVED)));
+    }
+
+    @Test
+    void aVmWantsAtMostItsVcpusAndOtherProgramsCountToo() {
+        run("a", 200, 0, Map.of("x", new CpuUseEntry.Use(400, 5_000)));
+        assertEquals(1_000 + 1_500, load("a"), 100);
+    }
+
+    @Test
+    void aHostThatBecomesIdleReportsNoLoad() {
+        run("b", 37, 0, Map.of());
+        run("b", 200, 2_000, Map.of());
+        assertEquals(0, load("b"));
+    }
+
+    @Test
+    void theLoadMovesWithItsVmAtOnceAndEndsWhenItStops() {
+        run("a", 200, 1_400, Map.of("x", HALF_STARVED));
+        int before = load("a");
+        cluster.write(Kind.PLACEMENTS.put("x", new Placement("b", 2)));
+        run("a", 1, 2_000, Map.of());
+        assertEquals(List.of(0, before), List.of(load("a"), load("b")));
+        run("b", 1, 1_400, Map.of("x", HALF_STARVED));
+        run("a", 5, 2_000, Map.of());
+        assertEquals(before, load("b"), 10);
+        run("b", 1, 2_000, Map.of());
+        assertEquals(0, load("b"));
+    }
+}
