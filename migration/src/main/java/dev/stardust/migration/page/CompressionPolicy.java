@@ -112,7 +112,7 @@ final class CompressionPolicy {
         boolean linkIsLimit = 2 * blockedNs > elapsedNs;
         if (compresses) {
             double balanceNs = savedNs + bytes * MARGIN / plainSpeed - elapsedNs;
-            savedNs = Math.max(0, Math.min(MAX_SAVED_NS, balanceNs));
+            savedNs = Math.max(0, Math.min((double) MAX_SAVED_NS, balanceNs));
             nextRest = balanceNs >= MAX_SAVED_NS ? FIRST_REST : nextRest;
             // The link or the data may have changed instead, so the next interval measures the link again.
             rejectedSpeed = balanceNs < 0 ? speed : 0;
