@@ -19,7 +19,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -72,20 +71,14 @@ final class TraceReplay {
         }
         for (int vm = 0; vm < percents.size(); vm++) {
             String name = Integer.toString(vm);
-            ResolvedSpec spec = new ResolvedSpec(
-                    name,
-                    VM_MIB,
-                    Cpus.ONE,
-                    Boot.TEST_GUEST,
-                    List.of(),
-                    List.of(),
-                    Extras.NONE,
-                    null,
-                    null,
-                    null,
-                    false,
-                    "");
-            write(Kind.VMS.put(name, new VmEntry(spec, "", "", null, null)));
+            ResolvedSpec spec = ResolvedSpec.builder()
+                    .name(name)
+                    .memoryMib(VM_MIB)
+                    .cpus(Cpus.ONE)
+                    .boot(Boot.TEST_GUEST)
+                    .build();
+            write(Kind.VMS.put(
+                    name, VmEntry.builder().spec(spec).deployment("").host("").build()));
             place(vm, vm % hosts);
         }
     }

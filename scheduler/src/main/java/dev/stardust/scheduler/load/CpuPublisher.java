@@ -11,7 +11,7 @@ import dev.stardust.vm.catalog.CpuUseEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -50,7 +50,7 @@ public final class CpuPublisher implements AutoCloseable {
             return;
         }
         try {
-            meter.measure(vm -> picture.isOn(vm, host) && !isContainer(picture, vm))
+            meter.measure(vm -> picture.isOn(vm, host) && canMigrate(picture, vm))
                     .flatMap(sample -> report.add(picture, sample))
                     .ifPresent(entry -> write(
                             new Op.Put(Kind.CPU_USE.key(host), Kind.CPU_USE.write(entry), LeaseKeeper.leaseOf(host))));
@@ -59,9 +59,10 @@ public final class CpuPublisher implements AutoCloseable {
         }
     }
 
-    private static boolean isContainer(Picture picture, String vm) {
+    /** The load of other machines counts as that of other programs. */
+    private static boolean canMigrate(Picture picture, String vm) {
         return picture.find(Kind.VMS, vm)
-                .filter(entry -> entry.spec().hypervisor() == Hypervisor.CONTAINER)
+                .filter(entry -> entry.spec().hypervisor().driver().has(Capability.SAVE_MEMORY))
                 .isPresent();
     }
 
