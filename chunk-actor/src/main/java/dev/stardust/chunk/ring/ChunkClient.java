@@ -124,6 +124,7 @@ final class ChunkClient {
                 epoch,
                 chunks.stream().map(StoredChunk::id).toList(),
                 anywhere,
+                false,
                 lacking -> CompletableFuture.completedFuture(chunks.stream()
                         .filter(chunk -> lacking.contains(chunk.id()))
                         .toList()));
@@ -135,9 +136,10 @@ final class ChunkClient {
             long epoch,
             List<ChunkId> offered,
             boolean anywhere,
+            boolean verify,
             Function<Set<ChunkId>, CompletableFuture<List<StoredChunk>>> read) {
         long id = nextRequest.getAndIncrement();
-        PutChunks request = new PutChunks(self, id, epoch, ChunkMessages.pack(offered), anywhere);
+        PutChunks request = new PutChunks(self, id, epoch, ChunkMessages.pack(offered), anywhere, verify);
         return budgets.inTurn(host, () -> sendWanted(host, request, read))
                 .thenCompose(talk -> talk.last(ChunksStored.class))
                 .<Void>thenApply(stored -> null)

@@ -1,5 +1,8 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.store.ChunkLocation;
+import java.util.stream.Collectors;
+import java.util.concurrent.atomic.AtomicBoolean;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
@@ -69,6 +72,7 @@ public final class ChunkNode implements AutoCloseable {
     private final Map<String, Long> suspectSinceNs = new ConcurrentHashMap<>();
     private volatile Supplier<Set<String>> full = Set::of;
     private volatile RemoteTier remote;
+    private final AtomicBoolean misplaced = new AtomicBoolean();
 
     /** Creates a node with the default timeout. */
     public ChunkNode(String host, ChunkStore store, StreamTransport transport, RingView ring, ChunkPeers peers) {
@@ -302,14 +306,33 @@ public final class ChunkNode implements AutoCloseable {
         return order;
     }
 
-    /** Like {@link #order}, for writes: hosts with a full disk come after those with free space. */
+    /** Like {@link #order}, for writes: spread over the zones, and hosts with a full disk after those with free space. */
     List<String> writeOrder(HashRing by, int shard) {
-        List<String> order = order(by, shard);
         Set<String> spared = full();
-        if (!spared.isEmpty()) {
-            order.sort(Comparator.comparing(member -> spared.contains(member) || !seemsAlive(member)));
-        }
+        Map<Boolean, List<String>> usable = order(by, shard).stream()
+                .collect(Collectors.partitioningBy(member -> !spared.contains(member) && seemsAlive(member)));
+        List<String> order = new ArrayList<>(by.zones().spread(usable.get(true)));
+        order.addAll(usable.get(false));
         return order;
+    }
+
+    /** Returns the size of this host's copies of these chunks. Internal: not part of the supported API. */
+    public long storedBytes(Collection<ChunkId> ids) throws IOException {
+        long bytes = 0;
+        for (ChunkId id : ids) {
+            bytes += store.locate(id).map(ChunkLocation::storedLength).orElse(0);
+        }
+        return bytes;
+    }
+
+    /** Records that this host has a new chunk whose owners may lack it. */
+    void noteMisplaced() {
+        misplaced.set(true);
+    }
+
+    /** Returns whether a chunk's owners may have missed a write since the last call. Internal: not part of the supported API. */
+    public boolean takeMisplaced() {
+        return misplaced.getAndSet(false);
     }
 
     boolean seemsAlive(String member) {

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkStore;
@@ -39,8 +40,8 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
     /** Reads chunks. */
     record Read(long key, long epoch, List<ChunkId> ids, ActorRef<Answer> replyTo) implements Operation {}
 
-    /** Finds out which of the chunks this host lacks. */
-    record FindLacking(long key, long epoch, List<ChunkId> ids, ActorRef<Answer> replyTo) implements Operation {}
+    /** Finds out which of the chunks this host lacks. With {@code verify}, it also lacks the damaged ones. */
+    record FindLacking(long key, long epoch, List<ChunkId> ids, boolean verify, ActorRef<Answer> replyTo) implements Operation {}
 
     /** Verifies chunks against their ids and writes them. They are durable after the store's next sync. */
     record Write(long key, long epoch, List<StoredChunk> chunks, ActorRef<Answer> replyTo) implements Operation {}
@@ -114,11 +115,19 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
     private Done findLacking(FindLacking find) throws IOException {
         List<ChunkId> lacking = new ArrayList<>();
         for (ChunkId id : find.ids()) {
-            if (!store.has(id)) {
+            if (!store.has(id) || (find.verify() && !isIntact(id))) {
                 lacking.add(id);
             }
         }
         return new Done(find.key(), List.of(), lacking);
+    }
+
+    private boolean isIntact(ChunkId id) throws IOException {
+        try {
+            return store.get(id).isPresent();
+        } catch (CorruptChunkException e) {
+            return false;
+        }
     }
 
     /** Returns a chunk in its stored form, or empty if it is missing or unreadable. */

@@ -216,7 +216,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                         request.anywhere(),
                         () -> ChunkMessages.unpack(request.ids()),
                         Function.identity(),
-                        (key, ids) -> new ChunkShard.FindLacking(key, request.epoch(), ids, answers)),
+                        (key, ids) -> new ChunkShard.FindLacking(key, request.epoch(), ids, request.verify(), answers)),
                 found -> await(request, found.lacking()));
         return this;
     }
@@ -235,6 +235,9 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onArrived(Arrived message) {
         PutChunks request = message.request();
+        if (message.chunks().stream().anyMatch(chunk -> !owned.containsKey(ChunkNode.shardOf(chunk.id())))) {
+            node.noteMisplaced();
+        }
         toShards(
                 new Task<>(
                         request,

@@ -71,7 +71,7 @@ public final class CopyPass {
                 try {
                     for (List<ChunkId> batch :
                             failed.containsKey(due.getKey()) ? List.<List<ChunkId>>of() : Batches.of(due.getValue())) {
-                        new Pace(bytesPerSecond).took(offer(due.getKey(), batch));
+                        new Pace(bytesPerSecond).took(offer(due.getKey(), batch, false));
                         elsewhere.addAll(batch);
                     }
                 } catch (CompletionException e) {
@@ -88,6 +88,30 @@ public final class CopyPass {
         if (!failed.isEmpty()) {
             throw failed.values().iterator().next();
         }
+    }
+
+    /**
+     * Returns those of this host's chunks that belong on other hosts only, once each of these hosts has verified its
+     * copy. Internal: not part of the supported API.
+     */
+    public List<ChunkId> verifiedSurplus(List<ChunkId> ids) throws IOException {
+        Map<Integer, Boolean> foreign = new HashMap<>();
+        List<ChunkId> surplus = ids.stream()
+                .filter(id -> foreign.computeIfAbsent(
+                        ChunkNode.shardOf(id), shard -> !ring.owns(node.host(), shard) && !holders.of(shard).contains(node.host())))
+                .toList();
+        for (Map.Entry<String, List<ChunkId>> due : byHost(surplus).entrySet()) {
+            for (List<ChunkId> batch : Batches.of(due.getValue())) {
+                try {
+                    offer(due.getKey(), batch, true);
+                } catch (CompletionException e) {
+                    throw new IOException("host " + due.getKey() + " cannot verify its copies: " + Causes.text(e), e);
+                }
+                // The host reads every chunk, whether or not it is sent.
+                new Pace(bytesPerSecond).took(node.storedBytes(batch));
+            }
+        }
+        return surplus;
     }
 
     /** Returns the hosts that hold the replicas after a successful pass. */
@@ -110,7 +134,7 @@ public final class CopyPass {
     /**
      * Returns the bytes sent. A damaged chunk fails one attempt, is quarantined, and is left out of the next attempt.
      */
-    private long offer(String host, List<ChunkId> batch) throws IOException {
+    private long offer(String host, List<ChunkId> batch, boolean verify) throws IOException {
         AtomicLong sent = new AtomicLong();
         return OFFERS.call(CompletionException.class::isInstance, () -> {
             List<ChunkId> here = new ArrayList<>();
@@ -126,6 +150,7 @@ public final class CopyPass {
                                 ring.epoch(),
                                 here,
                                 true,
+                                verify,
                                 wanted -> CompletableFuture.supplyAsync(() -> read(wanted, sent), node.blocking()))
                         .join();
             }

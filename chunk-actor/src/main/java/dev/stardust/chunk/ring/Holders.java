@@ -7,7 +7,7 @@ import java.util.Set;
 
 /**
  * The replica placement for a given set of live hosts: each shard's replicas belong on the first live hosts in its ring
- * order.
+ * order, spread over the zones.
  */
 public record Holders(HashRing ring, Set<String> living) {
     public Holders {
@@ -16,8 +16,7 @@ public record Holders(HashRing ring, Set<String> living) {
 
     /** Returns the hosts that should hold a shard. */
     public List<String> of(int shard) {
-        return ring.readOrder(shard).stream()
-                .filter(living::contains)
+        return ring.zones().spread(ring.readOrder(shard).stream().filter(living::contains).toList()).stream()
                 .limit(ring.snapshot().replication())
                 .toList();
     }

@@ -37,6 +37,9 @@ final class RingSink implements ChunkSink {
     private static final RetryPolicy WHILE_BUSY = RetryPolicy.POLL.attempts(300);
     private static final long POLL_INTERVAL_MS = 50;
 
+    /** If no other host is left, a write succeeds with this many copies. Otherwise more copies would mean more outages. */
+    private static final int LEAST_COPIES = 2;
+
     private final ChunkNode node;
     private final int zstdLevel;
 
@@ -52,6 +55,9 @@ final class RingSink implements ChunkSink {
         private final Set<String> tried = new HashSet<>();
 
         private int owed;
+
+        /** The hosts that have the chunk or are about to receive it. */
+        private int copies;
 
         Item(StoredChunk chunk) {
             this.chunk = chunk;
@@ -96,12 +102,20 @@ final class RingSink implements ChunkSink {
     private List<String> hostsFor(ChunkId id) {
         HashRing ring = node.currentRing();
         int shard = ChunkNode.shardOf(id);
-        return node.writeOrder(ring, shard).subList(0, ring.owners(shard).size());
+        List<String> hosts = new ArrayList<>(node.writeOrder(ring, shard).subList(0, ring.owners(shard).size()));
+        while (hosts.size() > LEAST_COPIES && !node.peers().alive(hosts.get(hosts.size() - 1))) {
+            hosts.remove(hosts.size() - 1);
+        }
+        if (hosts.contains(node.host()) && !hosts.containsAll(ring.owners(shard))) {
+            node.noteMisplaced();
+        }
+        return hosts;
     }
 
     private int replicate(StoredChunk chunk, List<String> hosts) throws IOException {
         boolean mine = hosts.contains(node.host());
         Item item = new Item(chunk);
+item.copies = hosts.size();
         int added = mine ? node.store().put(item.chunk) : 0;
         int length = item.chunk.bytes().remaining();
         flushUntil(() -> waitingBytes == 0 || waitingBytes + length <= MAX_WAITING_BYTES);
@@ -230,9 +244,15 @@ final class RingSink implements ChunkSink {
                         .filter(host -> !item.tried.contains(host))
                         .findFirst()
                         .orElse(null);
+                if (other == null && item.copies > LEAST_COPIES) {
+                    item.copies--;
+                    node.noteMisplaced();
+                    release(List.of(item));
+                    continue;
+                }
                 if (other == null) {
                     fail(new IOException("cannot store chunk " + item.chunk.id() + " on "
-                            + ring.snapshot().replication() + " hosts: no other host is left to try after host "
+                            + LEAST_COPIES + " hosts: no other host is left to try after host "
                             + batch.host() + " failed: " + Causes.text(cause)));
                     return;
                 }

@@ -57,6 +57,11 @@ final class LeaderClient {
         return new Call(RaftClientRequest.writeRequestType(), body, deadlineMs, what, false).start();
     }
 
+    /** Passes a renewal to the leader's {@link RenewalBatcher}. A stale read is the only request that costs Raft nothing. */
+    CompletableFuture<byte[]> offer(byte[] renewal, long deadlineMs, String what) {
+        return new Call(RaftClientRequest.staleReadRequestType(0), renewal, deadlineMs, what, false).start();
+    }
+
     CompletableFuture<byte[]> read(long deadlineMs, String what) {
         return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, what, false).start();
     }

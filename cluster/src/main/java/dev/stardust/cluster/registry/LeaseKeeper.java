@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import java.util.ArrayList;
@@ -20,7 +22,10 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
 
+    private static final long MAX_TICK_MS = 250;
+
     private final Registry registry;
+    private final Function<RegistryState, LeaseLength> length;
     private final LongSupplier clockNs;
     private final LeaseListener listener;
     private final LeaseKeeperCore core;
@@ -29,14 +34,15 @@ public final class LeaseKeeper implements AutoCloseable {
     private final Lane lane = Background.dedicatedLane("lease-keeper");
 
     private LeaseKeeper(
-            Registry registry, String hostId, String bootId, long ttlMs, LongSupplier clockNs, LeaseListener listener) {
+            Registry registry, String hostId, String bootId, Function<RegistryState, LeaseLength> length, LongSupplier clockNs, LeaseListener listener) {
         this.registry = registry;
+this.length = length;
         this.clockNs = clockNs;
         this.listener = listener;
         this.lease = leaseOf(hostId);
         this.ours = new Compare.HasValue(aliveKey(hostId), bootId);
         this.core = new LeaseKeeperCore(
-                lease, aliveKey(hostId), bootId, ttlMs, () -> UUID.randomUUID().toString());
+                lease, aliveKey(hostId), bootId, length.apply(registry.now()).ttlMs(), () -> UUID.randomUUID().toString());
     }
 
     /** Id of a host's lease. */
@@ -60,13 +66,22 @@ public final class LeaseKeeper implements AutoCloseable {
         if (ttlMs < 100) {
             throw new IllegalArgumentException("a lease TTL of " + ttlMs + " ms is too short: the minimum is 100 ms");
         }
-        LeaseKeeper keeper = new LeaseKeeper(registry, hostId, bootId, ttlMs, clockNs, listener);
-        keeper.lane.every(0, ttlMs / 16, "renewing the lease", keeper::tick);
+        return start(registry, hostId, bootId, state -> new LeaseLength(ttlMs, List.of()), clockNs, listener);
+    }
+
+    /** Keeps a lease whose length depends on the cluster state. Internal: not part of the supported API. */
+    public static LeaseKeeper start(Registry registry, String hostId, String bootId, Function<RegistryState, LeaseLength> length, LongSupplier clockNs, LeaseListener listener) {
+        LeaseKeeper keeper = new LeaseKeeper(registry, hostId, bootId, length, clockNs, listener);
+        long tickMs = Math.min(MAX_TICK_MS, length.apply(registry.now()).ttlMs() / 16);
+        keeper.lane.every(0, tickMs, "renewing the lease", keeper::tick);
         return keeper;
     }
 
     private void tick() {
-        runLogged(() -> run(core.tick(clockNs.getAsLong())));
+        runLogged(() -> {
+            core.use(length.apply(registry.now()));
+            run(core.tick(clockNs.getAsLong()));
+        });
     }
 
     private void run(List<LeaseKeeperCore.Effect> effects) {
@@ -75,7 +90,11 @@ public final class LeaseKeeper implements AutoCloseable {
                 // Renew only if responses can arrive. An unconfirmed renewal would only delay the failover of this
                 // host's VMs.
                 var unused = registry.heard()
-                        .thenComposeAsync(heard -> registry.commit(send.txn()), lane::offer)
+                        .thenComposeAsync(heard -> registry.renew(send.txn()), lane::offer)
+                        // The reason for a refusal may be a new length that this node has not seen yet.
+                        .thenCompose(result -> result.applied()
+                                ? CompletableFuture.completedStage(result)
+                                : registry.current().thenApply(state -> result))
                         .whenComplete((result, error) -> lane.offer(() -> answered(send.attempt(), result, error)));
             } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
                 runLogged(() -> listener.confirmedUntil(confirmed.untilNs()));
@@ -91,7 +110,8 @@ public final class LeaseKeeper implements AutoCloseable {
             LOG.warn("the renewal of lease {} was not confirmed: {}", lease, error.getMessage());
             core.failed(attempt);
         } else {
-            run(core.answered(attempt, result.applied()));
+            core.use(length.apply(registry.now()));
+run(core.answered(attempt, result.applied()));
         }
     }
 

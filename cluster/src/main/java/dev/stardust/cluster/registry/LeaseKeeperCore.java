@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.util.stream.Stream;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,15 +23,19 @@ public final class LeaseKeeperCore {
         record Lost() implements Effect {}
     }
 
-    private record Sent(long atNs, boolean grant) {}
+    private record Sent(long untilNs, boolean grant, LeaseLength length) {}
 
     private final String lease;
     private final String aliveKey;
     private final String removedKey;
     private final String bootId;
-    private final long ttlMs;
     private final Supplier<String> requestIds;
     private final Map<Long, Sent> underWay = new HashMap<>();
+    private LeaseLength length;
+
+    /** The end of the lease according to the last attempt, which the host may rely on at any time. */
+    private long requestedUntilNs;
+
     private boolean held;
     private boolean confirmed;
     private long untilNs;
@@ -43,8 +48,14 @@ public final class LeaseKeeperCore {
         this.aliveKey = aliveKey;
         this.removedKey = LeaseKeeper.REMOVED + aliveKey.substring(aliveKey.indexOf('/') + 1);
         this.bootId = bootId;
-        this.ttlMs = ttlMs;
+        this.length = new LeaseLength(ttlMs, List.of());
         this.requestIds = requestIds;
+    }
+
+    /** Sets the length of the lease. A change makes the next tick renew. Internal: not part of the supported API. */
+    public void use(LeaseLength next) {
+        started &= next.equals(length);
+        length = next;
     }
 
     /** Call frequently. Sends a renewal every quarter of the TTL, even if earlier attempts have no response yet. */
@@ -53,38 +64,47 @@ public final class LeaseKeeperCore {
             return List.of();
         }
         started = true;
-        nextSendNs = nowNs + TimeUnit.MILLISECONDS.toNanos(ttlMs) / 4;
+        nextSendNs = nowNs + TimeUnit.MILLISECONDS.toNanos(length.ttlMs()) / 4;
+        // A lease shrinks only as time passes, because the host's fence relies on the earlier renewals.
+        long leftMs = attempts == 0 ? 0 : -Math.floorDiv(nowNs - requestedUntilNs, TimeUnit.MILLISECONDS.toNanos(1));
+        long ttlMs = Math.max(length.ttlMs(), leftMs);
+        requestedUntilNs = nowNs + TimeUnit.MILLISECONDS.toNanos(ttlMs);
         long attempt = ++attempts;
-        underWay.put(attempt, new Sent(nowNs, !held));
-        return List.of(new Effect.Send(attempt, held ? renewal() : grant()));
+        underWay.put(attempt, new Sent(requestedUntilNs, !held, length));
+        return List.of(new Effect.Send(attempt, held ? renewal(ttlMs) : grant(ttlMs)));
     }
 
-    private Txn grant() {
+    private Txn grant(long ttlMs) {
         return new Txn(
                 requestIds.get(),
-                List.of(new Compare.Absent(removedKey)),
+                conditions(new Compare.Absent(removedKey)),
                 List.of(new Op.LeaseRenew(lease, ttlMs), new Op.Put(aliveKey, bootId, lease)));
     }
 
     /** Renews only the lease that this process was granted, so that an expired lease is never revived unnoticed. */
-    private Txn renewal() {
+    private Txn renewal(long ttlMs) {
         return new Txn(
                 requestIds.get(),
-                List.of(new Compare.LeaseAlive(lease), new Compare.HasValue(aliveKey, bootId)),
+                conditions(new Compare.LeaseAlive(lease), new Compare.HasValue(aliveKey, bootId)),
                 List.of(new Op.LeaseRenew(lease, ttlMs)));
     }
 
+    private List<Compare> conditions(Compare... own) {
+        return Stream.concat(Stream.of(own), length.conditions().stream()).toList();
+    }
+
+    /** Records an attempt's result. If it did not apply, first pass the cluster's current length to {@link #use}. */
     public List<Effect> answered(long attempt, boolean applied) {
         Sent sent = underWay.remove(attempt);
         if (sent == null) {
             return List.of();
         }
         if (!applied) {
-            return sent.grant() ? List.of() : lost();
+            return sent.grant() || !sent.length().equals(length) ? List.of() : lost();
         }
         held = true;
         List<Effect> effects = new ArrayList<>(1);
-        long until = sent.atNs() + TimeUnit.MILLISECONDS.toNanos(ttlMs);
+        long until = sent.untilNs();
         if (!confirmed || until - untilNs > 0) {
             confirmed = true;
             untilNs = until;

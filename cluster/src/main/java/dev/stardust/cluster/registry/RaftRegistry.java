@@ -54,11 +54,14 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private final RaftMembers members;
     private final MajorityCheck majority;
 
+    /** Null while the server starts. */
+    private volatile RenewalBatcher renewals;
+
     private RaftRegistry(RaftSettings settings, Credentials credentials, StateCipher cipher) throws IOException {
         this.settings = settings;
 
         try {
-            host = new RaftServerSupervisor(settings, view, credentials, cipher);
+            host = new RaftServerSupervisor(settings, view, credentials, cipher, this::batch);
         } catch (IOException | RuntimeException e) {
 
             view.close();
@@ -67,6 +70,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         caller = new LeaderClient(host, lane);
         members = new RaftMembers(host, caller);
         majority = new MajorityCheck(host, caller);
+renewals = new RenewalBatcher(this, lane);
         guard.every(CHECK_MS, "checking the Raft server", () -> {
             host.backUpMetaFiles();
             host.restartIfClosed(System.nanoTime());
@@ -116,6 +120,26 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                         throw new RegistryException("transaction " + txn.requestId() + ": " + e.getMessage(), e);
                     }
                 });
+    }
+
+    @Override
+    public CompletionStage<TxnResult> renew(Txn renewal) {
+        if (!RenewalBatcher.isRenewal(renewal)) {
+            return commit(renewal);
+        }
+        return caller.offer(TxnCodec.encode(renewal), settings.deadlineMs(), "transaction " + renewal.requestId())
+                .thenCompose(answer -> {
+                    try {
+                        return CompletableFuture.completedStage(TxnCodec.decodeResult(answer));
+                    } catch (IOException declined) {
+                        return commit(renewal); // An older leader responds with its log index.
+                    }
+                });
+    }
+
+    private CompletableFuture<Optional<TxnResult>> batch(Txn renewal) {
+        RenewalBatcher batcher = renewals;
+        return batcher == null ? CompletableFuture.completedFuture(Optional.empty()) : batcher.add(renewal);
     }
 
     @Override

@@ -50,6 +50,7 @@ final class RaftServerSupervisor {
     private volatile boolean left;
     private final LocalView view;
     private final StateCipher cipher;
+    private final RegistryStateMachine.Renewals renewals;
     private final RaftIdentity identity;
     private final RaftMetaFiles metaFiles;
     private volatile RaftServer server;
@@ -61,7 +62,7 @@ final class RaftServerSupervisor {
     /** The server whose elections are paused, if any. */
     private volatile RaftServer aside;
 
-    RaftServerSupervisor(RaftSettings settings, LocalView view, Credentials credentials, StateCipher cipher)
+    RaftServerSupervisor(RaftSettings settings, LocalView view, Credentials credentials, StateCipher cipher, RegistryStateMachine.Renewals renewals)
             throws IOException {
         if (credentials != null) {
             RaftTls.configure(parameters, credentials);
@@ -69,6 +70,7 @@ final class RaftServerSupervisor {
         this.settings = settings;
         this.view = view;
         this.cipher = cipher;
+this.renewals = renewals;
         this.properties = RatisConfig.of(settings);
         this.groupId = RaftGroupId.valueOf(settings.groupId());
         this.identity = RaftIdentity.claim(settings);
@@ -95,7 +97,7 @@ final class RaftServerSupervisor {
                     .setOption(RaftStorage.StartupOption.RECOVER)
                     .setProperties(properties)
                     .setParameters(parameters)
-                    .setStateMachineRegistry(id -> new RegistryStateMachine(view, cipher))
+                    .setStateMachineRegistry(id -> new RegistryStateMachine(view, cipher, renewals))
                     .build();
             fresh.start();
             stopElectionTimerOfListener(fresh.getDivision(groupId));

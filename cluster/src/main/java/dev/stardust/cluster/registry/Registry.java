@@ -20,6 +20,14 @@ public interface Registry {
     CompletionStage<TxnResult> commit(Txn txn);
 
     /**
+     * Like {@link #commit}, for a transaction that only renews a lease. It may share a log entry with other renewals, and
+     * may apply more than once. Internal: not part of the supported API.
+     */
+    default CompletionStage<TxnResult> renew(Txn renewal) {
+        return commit(renewal);
+    }
+
+    /**
      * Returns a state that includes everything committed before the call, unless the responding leader was deposed
      * seconds ago without noticing. Writes that depend on it must therefore be conditional. This node's watches have
      * been notified when the stage completes.

@@ -150,6 +150,11 @@ public final class RegistryState {
         return changes.finish(term, index, txn.requestId(), held && possible, possible && !ops.isEmpty());
     }
 
+    /** Returns whether these conditions hold in this state. */
+    boolean meets(List<Compare> conditions) {
+        return conditions.stream().allMatch(compare -> holds(compare, term));
+    }
+
     private boolean holds(Compare compare, long inTerm) {
         if (compare instanceof Compare.Absent c) {
             return !entries.containsKey(c.key());

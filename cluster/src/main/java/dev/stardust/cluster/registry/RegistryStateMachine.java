@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.util.Optional;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -23,13 +24,20 @@ import org.apache.ratis.util.LifeCycle;
  * loads snapshots.
  */
 final class RegistryStateMachine extends BaseStateMachine {
+    /** Receives the renewals that hosts offer for a batch; see {@link RenewalBatcher#add}. */
+    interface Renewals {
+        CompletableFuture<Optional<TxnResult>> add(Txn renewal);
+    }
+
+    private final Renewals renewals;
     private final SnapshotFiles snapshots;
     private final StateCipher cipher;
     private final LocalView view;
     private volatile RegistryState state = RegistryState.EMPTY;
     private volatile boolean logFailed;
 
-    RegistryStateMachine(LocalView view, StateCipher cipher) {
+    RegistryStateMachine(LocalView view, StateCipher cipher, Renewals renewals) {
+this.renewals = renewals;
         this.cipher = cipher;
         snapshots = new SnapshotFiles(cipher);
         this.view = view;
@@ -132,6 +140,19 @@ final class RegistryStateMachine extends BaseStateMachine {
     public CompletableFuture<Message> query(Message request) {
         return CompletableFuture.completedFuture(
                 message(ByteBuffer.allocate(Long.BYTES).putLong(state.index()).array()));
+    }
+
+    /** Handles {@link LeaderClient#offer}. The response is the result of the renewal's batch, or empty. */
+    @Override
+    public CompletableFuture<Message> queryStale(Message request, long minIndex) {
+        try {
+            return renewals.add(TxnCodec.decode(request.getContent().toByteArray()))
+                    .thenApply(result -> result.map(TxnCodec::encode)
+                            .map(RegistryStateMachine::message)
+                            .orElse(Message.EMPTY));
+        } catch (IOException e) {
+            return CompletableFuture.completedFuture(Message.EMPTY);
+        }
     }
 
     /**

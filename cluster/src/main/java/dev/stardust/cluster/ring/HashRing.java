@@ -12,18 +12,20 @@ import java.util.Set;
  * <p>Each (shard, host) pair has a fixed score, and the hosts with the highest scores own the shard. A joining host
  * therefore only takes shards, and a leaving host only gives up its own; no shard moves between two remaining hosts. A
  * host's share is proportional to its weight, with random variation (2% standard deviation for 3 equal hosts with 2
- * replicas).
+ * replicas). With zones, a host is skipped while another zone has fewer of the shard's owners.
  */
 public final class HashRing {
     public static final int SHARDS = 1024;
     private static final int SHARD_BITS = 10;
 
     private final RingSnapshot snapshot;
+    private final Zones zones;
     private final List<List<String>> owners;
 
     private HashRing(RingSnapshot snapshot, List<List<String>> owners) {
         this.snapshot = snapshot;
         this.owners = owners;
+        this.zones = new Zones(snapshot.zones());
     }
 
     public static HashRing of(RingSnapshot snapshot) {
@@ -33,8 +35,11 @@ public final class HashRing {
         }
         int replicas = Math.min(snapshot.replication(), members.size());
         List<List<String>> owners = new ArrayList<>(SHARDS);
+        Zones zones = new Zones(snapshot.zones());
         for (int shard = 0; shard < SHARDS; shard++) {
-            owners.add(best(members, shard, replicas));
+            owners.add(snapshot.zones().isEmpty()
+                    ? best(members, shard, replicas)
+                    : List.copyOf(zones.spread(ranked(members, shard)).subList(0, replicas)));
         }
         return new HashRing(snapshot, List.copyOf(owners));
     }
@@ -88,6 +93,19 @@ public final class HashRing {
             }
         }
         return order;
+    }
+
+    /** Returns the zones of the members. Internal: not part of the supported API. */
+    public Zones zones() {
+        return zones;
+    }
+
+    private static List<String> ranked(List<Member> members, int shard) {
+        return members.stream()
+                .map(member -> Map.entry(member.host(), -member.score(shard)))
+                .sorted(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .toList();
     }
 
     private static List<String> best(List<Member> members, int shard, int replicas) {

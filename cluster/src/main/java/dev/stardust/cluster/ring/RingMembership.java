@@ -1,5 +1,7 @@
 package dev.stardust.cluster.ring;
 
+import java.util.function.UnaryOperator;
+import java.util.Map;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
@@ -39,12 +41,19 @@ public final class RingMembership {
         });
     }
 
+    /** Sets the number of replicas and the zones of the members. Internal: not part of the supported API. */
+    public CompletionStage<RingSnapshot> store(int replicas, Map<String, String> zones) {
+        return change("changing the placement of chunks", ring -> ring.storing(replicas, zones));
+    }
+
     /** Removes a host, which must not be the last, and returns the new ring. */
     public CompletionStage<RingSnapshot> leave(String host) {
-        return registry.change("removing host " + host + " from the chunk store", state -> {
-            RingSnapshot next = RingSnapshot.fromJson(
-                            state.get(RingSnapshot.KEY).orElseThrow().value())
-                    .without(host);
+        return change("removing host " + host + " from the chunk store", ring -> ring.without(host));
+    }
+
+    private CompletionStage<RingSnapshot> change(String what, UnaryOperator<RingSnapshot> edit) {
+        return registry.change(what, state -> {
+            RingSnapshot next = edit.apply(RingSnapshot.fromJson(state.get(RingSnapshot.KEY).orElseThrow().value()));
             return new Change<>(
                     List.of(state.unchanged(RingSnapshot.KEY)),
                     List.of(new Op.Put(RingSnapshot.KEY, next.toJson())),

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.ring;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -16,8 +17,9 @@ import java.util.TreeMap;
  * @param epoch increases by one with every change; at least 1
  * @param replication the desired number of replicas of each shard; at least 1
  * @param members the weight of each host by id, from 1 to {@link #MAX_WEIGHT}
+ * @param zones the zone of each member that has one; older versions omit it
  */
-public record RingSnapshot(long epoch, int replication, SortedMap<String, Integer> members) {
+public record RingSnapshot(long epoch, int replication, SortedMap<String, Integer> members, @JsonInclude(JsonInclude.Include.NON_EMPTY) SortedMap<String, String> zones) {
     /** The ring's key in the cluster state. */
     public static final String KEY = "ring";
 
@@ -39,6 +41,20 @@ public record RingSnapshot(long epoch, int replication, SortedMap<String, Intege
         }
         members.forEach(RingSnapshot::check);
         members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
+        SortedMap<String, String> ofMembers = zones == null ? new TreeMap<>() : new TreeMap<>(zones);
+        ofMembers.keySet().retainAll(members.keySet());
+        zones = Collections.unmodifiableSortedMap(ofMembers);
+    }
+
+    /** Creates a ring without zones. */
+    public RingSnapshot(long epoch, int replication, SortedMap<String, Integer> members) {
+        this(epoch, replication, members, null);
+    }
+
+    /** Returns the next ring, with that many replicas in these zones; this ring if nothing changes. */
+    public RingSnapshot storing(int replicas, Map<String, String> zonesByHost) {
+        RingSnapshot same = new RingSnapshot(epoch, replicas, members, new TreeMap<>(zonesByHost));
+        return same.equals(this) ? this : new RingSnapshot(epoch + 1, replicas, members, same.zones);
     }
 
     private static void check(String host, Integer weight) {
@@ -63,7 +79,7 @@ public record RingSnapshot(long epoch, int replication, SortedMap<String, Intege
         }
         SortedMap<String, Integer> changed = new TreeMap<>(members);
         changed.put(host, weight);
-        return new RingSnapshot(epoch + 1, replication, changed);
+        return new RingSnapshot(epoch + 1, replication, changed, zones);
     }
 
     /**
@@ -77,7 +93,7 @@ public record RingSnapshot(long epoch, int replication, SortedMap<String, Intege
         }
         SortedMap<String, Integer> changed = new TreeMap<>(members);
         changed.remove(host);
-        return new RingSnapshot(epoch + 1, replication, changed);
+        return new RingSnapshot(epoch + 1, replication, changed, zones);
     }
 
     public String toJson() {

@@ -43,12 +43,8 @@ public record ClusterSettings(Supplier<Member> node) {
                             picture -> NetworkClaims.setSubnet(
                                     picture, subnet, new Setting(setting.label(), subnet.toString())));
         }
-        if ((setting == ClusterSetting.OVERCOMMIT || setting == ClusterSetting.KSM) && value.equals("on")) {
-            node.get().catalog().now().requireLevel(HostEntry.DENSITY_LEVEL);
-        }
-        if ((setting == ClusterSetting.CPU_RATIO && !value.equals("off"))
-                || (setting == ClusterSetting.REBALANCE && value.equals("pack"))) {
-            node.get().catalog().now().requireLevel(HostEntry.CPU_LOAD_LEVEL);
+        if (setting.levelFor(value) > 0) {
+            node.get().catalog().now().requireLevel(setting.levelFor(value));
         }
         return node.get()
                 .catalog()

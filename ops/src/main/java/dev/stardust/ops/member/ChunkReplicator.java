@@ -77,6 +77,10 @@ final class ChunkReplicator implements AutoCloseable {
             }
             CopyEntry written = picture.find(Kind.COPIES, host).orElse(NONE);
             CopyEntry told = times.standing(written, due);
+            if (told.percentOf(due) == 100 && owesCopies(ring, due, picture)) {
+                told = due;
+                isCountReported = false;
+            }
             if (times.cameAndWent(told, due)) {
                 copied = null;
             }
@@ -102,6 +106,17 @@ final class ChunkReplicator implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             LOG.info("chunk replication is postponed: {}", Causes.text(e));
         }
+    }
+
+    /**
+     * Whether writes have missed owners that are back now. With two copies and no zones, the substitutes are as good as the
+     * owners.
+     */
+    private boolean owesCopies(HashRing ring, CopyEntry due, Picture picture) {
+        return (ring.snapshot().replication() > 2 || !ring.snapshot().zones().isEmpty())
+                && due.away().isEmpty()
+                && picture.full().isEmpty()
+                && chunks.takeMisplaced();
     }
 
     private SingleChunks count(Set<String> others) throws IOException {

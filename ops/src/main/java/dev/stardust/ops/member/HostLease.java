@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -72,18 +73,19 @@ final class HostLease {
      */
     void acquire(HostEntry entry, Fence fence) throws IOException, InterruptedException {
         String bootId = UUID.randomUUID().toString();
-        validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(Member.LEASE_TTL_MS);
+        long ttlMs = ClusterSetting.leaseLength(registry.now()).ttlMs();
+        validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(ttlMs);
         List<Op> register = List.of(
                 Kind.HOSTS.put(hostId, entry),
                 Kind.STOPPED.delete(hostId),
                 Kind.FENCED.put(hostId, false),
                 Kind.COPIES.put(hostId, catalog.now().find(Kind.COPIES, hostId).orElse(ChunkReplicator.NONE)),
-                new Op.LeaseRenew(LeaseKeeper.leaseOf(hostId), Member.LEASE_TTL_MS),
+                new Op.LeaseRenew(LeaseKeeper.leaseOf(hostId), ttlMs),
                 new Op.Put(LeaseKeeper.aliveKey(hostId), bootId, LeaseKeeper.leaseOf(hostId)));
         Components.await(
                 "registering the host in the cluster state",
                 new HostNames(catalog).take(entry.name(), hostId, register));
-        keeper = LeaseKeeper.start(registry, hostId, bootId, Member.LEASE_TTL_MS, Fence::nowNs, new LeaseListener() {
+        keeper = LeaseKeeper.start(registry, hostId, bootId, ClusterSetting::leaseLength, Fence::nowNs, new LeaseListener() {
             @Override
             public void confirmedUntil(long untilNs) {
                 validUntilNs = untilNs;

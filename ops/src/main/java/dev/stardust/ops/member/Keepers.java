@@ -64,7 +64,8 @@ public final class Keepers implements AutoCloseable {
         collector = new Collector(
                 member.registry(), member.catalog(), member.hosts(), events, collection, member.buckets());
         components.add(collector);
-        components.add(new VoterReconciler(member.registry(), member.catalog(), events));
+        components.add(new RingReconciler(member.registry(), member.catalog(), member.chunks()));
+components.add(new VoterReconciler(member.registry(), member.catalog(), events));
     }
 
     public EventLog events() {

@@ -54,7 +54,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 public final class Member implements AutoCloseable {
     /**
-     * The lifetime of a host's lease. It allows for three missed renewals at intervals of 3 s; an election takes 2 to 3
+     * The default lifetime of a host's lease. It allows for three missed renewals at intervals of 3 s; an election takes 2 to 3
      * s on a busy host.
      */
     public static final long LEASE_TTL_MS = 12_000;

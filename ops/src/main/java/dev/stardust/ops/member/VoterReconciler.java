@@ -1,5 +1,9 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.vm.catalog.HostLabels;
+import dev.stardust.scheduler.placement.VoterPlan;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
@@ -15,10 +19,11 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Maintains the Raft membership, on the leader. It replaces a voter that stays dead with a live host; a host that was
- * stopped on purpose keeps its vote. It also removes Raft peers left behind by interrupted joins and leaves.
+ * stopped on purpose keeps its vote. It spreads the voters over the zones, and removes Raft peers left behind by interrupted joins and leaves.
  */
 final class VoterReconciler implements AutoCloseable {
     private static final long POLL_MS = 2_000;
+    private static final long SWAP_INTERVAL_NS = TimeUnit.SECONDS.toNanos(15);
 
     private final RaftRegistry registry;
     private final Catalog catalog;
@@ -26,6 +31,7 @@ final class VoterReconciler implements AutoCloseable {
     private final Lane lane = Background.shared().lane("voters");
     private final Map<String, Long> deadSinceNs = new HashMap<>();
     private final Map<IncompleteHost, Long> abandonedSinceNs = new HashMap<>();
+    private long nextSwapNs = System.nanoTime();
 
     VoterReconciler(RaftRegistry registry, Catalog catalog, EventLog events) {
         this.registry = registry;
@@ -36,6 +42,7 @@ final class VoterReconciler implements AutoCloseable {
 
     private void reconcile() {
         replaceDeadVoters(catalog.now());
+        spreadVoters(catalog.now());
         removeAbandonedPeers(catalog.now());
     }
 
@@ -64,9 +71,7 @@ final class VoterReconciler implements AutoCloseable {
         long nowNs = System.nanoTime();
         for (String host : dead) {
             long deadMs = TimeUnit.NANOSECONDS.toMillis(nowNs - deadSinceNs.computeIfAbsent(host, first -> nowNs));
-            List<String> heirs = picture.living().stream()
-                    .filter(other -> !voters.contains(other) && picture.isUpgraded(other))
-                    .toList();
+            List<String> heirs = VoterPlan.heirOf(host, registry.voters(), listeners(picture), HostLabels.zones(picture)).stream().toList();
             if (deadMs >= ClusterSetting.VOTER_AFTER.ms(picture)
                     && registry.leaderTerm().isPresent()
                     && !heirs.isEmpty()
@@ -74,6 +79,33 @@ final class VoterReconciler implements AutoCloseable {
                 events.add("host", picture.hostName(host), "still dead: another host has replaced it as a voter");
             }
         }
+    }
+
+    private List<String> listeners(Picture picture) {
+        List<String> voters = registry.voters();
+        return registry.peers().stream()
+                .map(RaftSettings.Peer::id)
+                .filter(host -> !voters.contains(host) && picture.living().contains(host) && picture.isUpgraded(host))
+                .toList();
+    }
+
+    /** A new voter restarts its Raft server, so votes move one at a time, and only while all voters are alive. */
+    private void spreadVoters(Picture picture) {
+        List<String> voters = registry.voters();
+        if (registry.leaderTerm().isEmpty() || !picture.living().containsAll(voters) || System.nanoTime() - nextSwapNs < 0) {
+            return;
+        }
+        List<String> heirs = listeners(picture).stream().filter(host -> picture.find(Kind.DRAINS, host).isEmpty()).toList();
+        VoterPlan.next(voters, heirs, HostLabels.zones(picture), registry.leader().orElse("")).ifPresent(swap -> {
+            try {
+                if (registry.replaceVoter(swap.voter(), List.of(swap.heir())).toCompletableFuture().join()) {
+                    events.add("host", picture.hostName(swap.heir()),
+                            "is now a voter instead of " + picture.hostName(swap.voter()) + ", to spread the voters over the zones");
+                }
+            } finally {
+                nextSwapNs = System.nanoTime() + SWAP_INTERVAL_NS;
+            }
+        });
     }
 
     @Override

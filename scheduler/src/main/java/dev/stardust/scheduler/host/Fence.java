@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.host;
 
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;
@@ -91,6 +92,7 @@ public final class Fence implements AutoCloseable {
     }
 
     private synchronized Optional<Boolean> next(boolean wanted) {
+        core.leaseLasts(ClusterSetting.LEASE.ms(catalog.now()));
         return core.next(wanted && !closing, nowNs());
     }
 

@@ -17,8 +17,10 @@ public final class FenceCore {
     /** The time allowed for a killed process to exit. */
     public static final long KILL_BUDGET_NS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Timers are not set for a lease that is about to expire. */
-    private static final long LEAST_LEFT_NS = TimeUnit.SECONDS.toNanos(5);
+    /** The time allowed for the confirmation of a renewal. */
+    private static final long RENEWAL_NS = TimeUnit.SECONDS.toNanos(1);
+
+    private long leaseNs = TimeUnit.SECONDS.toNanos(12);
 
     /** Initially false, because a node registers itself as not fenced. */
     private boolean armed;
@@ -29,6 +31,16 @@ public final class FenceCore {
     /** Records that the lease is valid until at least {@code untilNs}. */
     public void confirmed(long untilNs) {
         leaseUntilNs = untilNs;
+    }
+
+    /** Sets the length of the lease. Internal: not part of the supported API. */
+    public void leaseLasts(long ms) {
+        leaseNs = TimeUnit.MILLISECONDS.toNanos(ms);
+    }
+
+    /** Timers are not set if they could fire before the next renewal, which follows within a quarter of the lease. */
+    private long leastLeftNs() {
+        return leaseNs / 4 + RENEWAL_NS + KILL_BUDGET_NS;
     }
 
     /** Returns when the workers must be killed, or {@link DeadManTimer#NEVER}. */
@@ -51,7 +63,7 @@ public final class FenceCore {
      * needed.
      */
     public Optional<Boolean> next(boolean wanted, long nowNs) {
-        if ((known && armed == wanted) || (wanted && leaseUntilNs - nowNs < LEAST_LEFT_NS)) {
+        if ((known && armed == wanted) || (wanted && leaseUntilNs - nowNs < leastLeftNs())) {
             return Optional.empty();
         }
         known = false;

@@ -1,5 +1,8 @@
 package dev.stardust.vm.catalog;
 
+import java.util.List;
+import dev.stardust.cluster.registry.LeaseLength;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
@@ -43,7 +46,19 @@ public enum ClusterSetting {
     /** The addresses of the cluster network; see {@link ClusterSubnet}. */
     NETWORK_SUBNET("10.212.0.0/16", "[0-9.]{7,15}/[0-9]{1,2}", "a private subnet like 10.212.0.0/16"),
     /** Whether a cluster with TLS encrypts the traffic of the cluster network between hosts. */
-    NETWORK_ENCRYPTION("on", "on|off", "on or off");
+    NETWORK_ENCRYPTION("on", "on|off", "on or off"),
+    /** Seconds for which a host counts as alive after it has renewed its lease. */
+    LEASE("12", "[7-9]|[1-9][0-9]|1[01][0-9]|120", "a number of seconds from 7 to 120"),
+    /** The number of hosts that store each chunk. */
+    COPIES("2", "[2-9]", "a number from 2 to 9"),
+    /** The loss for which deploys must leave capacity. */
+    RESERVE("off", "off|host|zone", "off, host or zone"),
+    /** Whether each host checks its chunks in the background. */
+    SCRUB("on", "on|off", "on or off"),
+    /** Seconds between the background checks of a host. */
+    SCRUB_AFTER("604800", "[1-9][0-9]{0,7}", "a number of seconds"),
+    /** The MiB per second that a background check reads at most. */
+    SCRUB_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999");
 
     private final String usual;
     private final String values;
@@ -82,6 +97,26 @@ public enum ClusterSetting {
     /** Returns the current value, or the default. */
     public String in(Picture picture) {
         return picture.find(Kind.SETTINGS, label()).orElse(usual);
+    }
+
+    /** Returns the feature level that all hosts need for a value, or 0. Internal: not part of the supported API. */
+    public int levelFor(String value) {
+        return value.equals(usual)
+                ? 0
+                : switch (this) {
+                    case OVERCOMMIT, KSM -> HostEntry.DENSITY_LEVEL;
+                    case CPU_RATIO -> HostEntry.CPU_LOAD_LEVEL;
+                    case REBALANCE -> value.equals("pack") ? HostEntry.CPU_LOAD_LEVEL : 0;
+                    case LEASE, COPIES, RESERVE -> HostEntry.RESILIENCE_LEVEL;
+                    default -> 0;
+                };
+    }
+
+    /** Returns the length of the hosts' leases. Internal: not part of the supported API. */
+    public static LeaseLength leaseLength(RegistryState state) {
+        String key = Kind.SETTINGS.key(LEASE.label());
+        String seconds = state.get(key).map(entry -> Kind.SETTINGS.read(entry.value())).orElse(LEASE.usual);
+        return new LeaseLength(TimeUnit.SECONDS.toMillis(Long.parseLong(seconds)), List.of(state.unchanged(key)));
     }
 
     /** Returns whether the setting has a value other than {@code off}. */

@@ -83,8 +83,11 @@ public record HostEntry(
     /** Adds reports of CPU load, packing, and the limit on the vCPUs of a host. */
     public static final int CPU_LOAD_LEVEL = 12;
 
+    /** Adds zones, the number of chunk copies, the lease length, checks of the chunk store, and replicated disks. */
+    public static final int RESILIENCE_LEVEL = 13;
+
     /** The feature level of this version. */
-    public static final int LEVEL = CPU_LOAD_LEVEL;
+    public static final int LEVEL = RESILIENCE_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

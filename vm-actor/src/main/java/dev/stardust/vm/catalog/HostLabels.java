@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.ring.Zones;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -7,5 +8,16 @@ import java.util.TreeMap;
 public record HostLabels(Map<String, String> labels) {
     public HostLabels {
         labels = new TreeMap<>(labels);
+    }
+
+    /** Returns the zones of the cluster's hosts. Internal: not part of the supported API. */
+    public static Zones zones(Picture picture) {
+        Map<String, String> zones = new TreeMap<>();
+        picture.all(Kind.LABELS).forEach((host, entry) -> {
+            if (entry.labels.containsKey(Zones.LABEL) && picture.hosts().containsKey(host)) {
+                zones.put(host, entry.labels.get(Zones.LABEL));
+            }
+        });
+        return new Zones(zones);
     }
 }
