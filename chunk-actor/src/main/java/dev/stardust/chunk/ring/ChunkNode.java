@@ -184,6 +184,20 @@ public final class ChunkNode implements AutoCloseable {
         }
     }
 
+    /**
+     * Fetches chunks into this host's store, and returns those that no live host and no bucket has. Blocks. Internal: not
+     * part of the supported API.
+     *
+     * @throws IOException if that is unknown, because a host or the bucket does not respond
+     */
+    public Set<ChunkId> recover(Collection<ChunkId> ids) throws IOException {
+        try {
+            return new FetchJob(this, ids, store::put).runForAvailable().join();
+        } catch (CompletionException e) {
+            throw new IOException(Causes.text(e), Causes.of(e));
+        }
+    }
+
     /** The actor that serves other hosts. */
     public Behavior<ChunkShards.Command> behavior() {
         return ChunkShards.create(this);

@@ -48,6 +48,11 @@ final class FetchJob {
     private final Set<ChunkId> wanted;
     private final Map<ChunkId, Set<String>> asked = new HashMap<>();
     private final Map<String, List<ChunkId>> lacking = new HashMap<>();
+
+    /** The chunks that no live host and no remote tier has; null if such a chunk fails the job. */
+    private Set<ChunkId> absent;
+
+    private boolean hostFailed;
     private long deadlineNs;
     private String lastProblem = "";
     private String remoteProblem = "";
@@ -85,6 +90,14 @@ final class FetchJob {
         return supplied.copy()
                 .completeOnTimeout(null, SUPPLY_HEAD_START_MS, TimeUnit.MILLISECONDS)
                 .thenCompose(ready -> supplied.isDone() ? runWithoutSupplies() : race(supplied));
+    }
+
+    /** Fetches what the live hosts and the remote tier have, and returns the rest. Fails if one of them does not respond. */
+    CompletableFuture<Set<ChunkId>> runForAvailable() {
+        synchronized (this) {
+            absent = new HashSet<>();
+        }
+        return runWithoutSupplies().thenApply(report -> absent);
     }
 
     CompletableFuture<FetchReport> runWithoutSupplies() {
@@ -157,15 +170,27 @@ final class FetchJob {
             Set<String> done = asked.getOrDefault(id, Set.of());
             String next = node.order(ring, shard).stream()
                     .filter(host -> !host.equals(node.host()) && !done.contains(host))
+                    .filter(host -> absent == null || node.peers().alive(host))
                     .findFirst()
                     .orElse(null);
             boolean asksRemote = hasRemote && !done.contains(REMOTE.host()) && (next == null || !node.seemsAlive(next));
+            if (absent != null && !asksRemote && next == null) {
+                if (hostFailed || !remoteProblem.isEmpty()) {
+                    throw notFound(id, done);
+                }
+                absent.add(id);
+                continue;
+            }
             if (next == null && !asksRemote) {
                 throw notFound(id, done);
             }
             plan.computeIfAbsent(
                             asksRemote ? REMOTE : new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>())
                     .add(id);
+        }
+        if (absent != null) {
+            wanted.removeAll(absent);
+            lacking.values().forEach(chunks -> chunks.removeAll(absent));
         }
         return plan;
     }
@@ -257,6 +282,7 @@ final class FetchJob {
             retryLater = true;
             return;
         }
+        hostFailed = true;
         node.suspect(target.host());
         batch.forEach(id -> markAsked(id, target.host()));
     }

@@ -480,14 +480,27 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         sync();
         for (int number : segments.numbers()) {
             if (number >= from) {
-                List<Damage> damages = scrubber.scrub(number);
-                for (Damage d : damages) {
-                    lookup.quarantine(d.segment(), d.offset(), d.fingerprint());
-                }
+                quarantine(scrubber.scrub(number));
                 listener.checked(number);
             }
         }
         return scrubber.report();
+    }
+
+    /** Like {@link #scrub}, for one segment, which may be gone. Internal: not part of the supported API. */
+    public ScrubReport scrubSegment(int number, Pace pace) throws IOException {
+        Scrubber scrubber = new Scrubber(this, index, pace);
+        sync();
+        if (has(number)) {
+            quarantine(scrubber.scrub(number));
+        }
+        return scrubber.report();
+    }
+
+    private void quarantine(List<Damage> damages) throws IOException {
+        for (Damage damage : damages) {
+            lookup.quarantine(damage.segment(), damage.offset(), damage.fingerprint());
+        }
     }
 
     /** Runs {@code noting} while no chunk can move, so that it can safely record chunk locations. */

@@ -8,6 +8,7 @@ public final class Pace {
     private final double bytesPerNs;
     private final long beganNs = System.nanoTime();
     private long bytes;
+    private volatile boolean lifted;
 
     /** @param bytesPerSecond 0 for no limit */
     public Pace(long bytesPerSecond) {
@@ -17,12 +18,17 @@ public final class Pace {
     /** Counts {@code more} bytes, and sleeps if the transfer is ahead of the limit. */
     public void took(long more) throws InterruptedIOException {
         bytes += more;
-        if (bytesPerNs > 0) {
+        if (bytesPerNs > 0 && !lifted) {
             long aheadNs = (long) (bytes / bytesPerNs) - (System.nanoTime() - beganNs);
             if (aheadNs > 0) {
                 pause(aheadNs);
             }
         }
+    }
+
+    /** Removes the limit. May be called from any thread. Internal: not part of the supported API. */
+    public void lift() {
+        lifted = true;
     }
 
     private static void pause(long ns) throws InterruptedIOException {

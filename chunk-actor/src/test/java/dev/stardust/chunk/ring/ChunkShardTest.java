@@ -46,7 +46,7 @@ class ChunkShardTest {
 
     @Test
     void readsBackWrittenChunks() {
-        shard.run(new ChunkShard.FindLacking(1, 3, List.of(ID), answers.getRef()));
+        shard.run(new ChunkShard.FindLacking(1, 3, List.of(ID), false, answers.getRef()));
         assertEquals(new ChunkShard.Done(1, List.of(), List.of(ID)), answers.receiveMessage());
         shard.run(new ChunkShard.Write(2, 3, List.of(chunk(ID)), answers.getRef()));
         assertEquals(new ChunkShard.Done(2, List.of(), List.of()), answers.receiveMessage());

@@ -28,7 +28,8 @@ public final class Measurements {
         VM_FAILURES,
         FAILOVERS,
         MIGRATION_BYTES,
-        DAMAGED_CHUNKS
+        DAMAGED_CHUNKS,
+        RESTORED_CHUNKS
     }
 
     /** Receives measurements on the thread that does the work, so it must not block. */

@@ -36,6 +36,7 @@ public final class JobTracker {
         /** Each removal of a host changes the set of voters. */
         DEPARTURE(1),
         PRUNE(1),
+        CHECK(1),
         REGISTRY(4),
         PUBLISHED_PULL(4),
         BUNDLE_DOWNLOAD(4),

@@ -19,6 +19,7 @@ import picocli.CommandLine.Parameters;
             ClusterCommand.Init.class,
             ClusterCommand.Join.class,
             ClusterCommand.Status.class,
+ClusterCheckCommand.class,
             MaintenanceCommands.Settings.class,
             ClusterAdminCommands.Token.class,
             MetricsTokenCommand.class,
@@ -134,6 +135,9 @@ final class ClusterCommand {
             }
             out.println("ring      epoch " + s.ringEpoch() + ", " + s.replication() + " replicas");
             out.println("VMs       " + s.vms());
+            if (s.hosts() > 1 && s.losses() != null) {
+                s.losses().forEach(loss -> out.println("reserve   " + Printable.of(loss.message())));
+            }
             out.println("images    " + s.images());
             out.println("chunks    " + s.chunks() + " on this node, " + Units.bytes(s.storedBytes()));
             if (s.singleCopies() != null) {

@@ -1,5 +1,9 @@
 package dev.stardust.ops.cluster;
 
+import java.util.stream.Stream;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.HostLabels;
+import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.member.Member;
@@ -57,8 +61,28 @@ public record ClusterStatus(Supplier<Member> node) {
                     ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
                             .orElse(null),
                     picture.full().stream().map(picture::hostName).sorted().toList(),
-                    switching(member, picture));
+                    switching(member, picture), losses(picture, member.registry().voters()));
         });
+    }
+
+    private static List<Nodes.Loss> losses(Picture picture, List<String> voters) {
+        boolean hasZones = !HostLabels.zones(picture).byHost().isEmpty();
+        boolean protects = picture.vms().values().stream().anyMatch(VmEntry::failsOver);
+        return Stream.of(LossPlan.Scope.values())
+                .filter(scope -> hasZones || scope == LossPlan.Scope.HOST)
+                .map(scope -> loss(picture, scope, protects ? LossPlan.holdingMajority(picture, scope, voters) : Optional.empty()))
+                .toList();
+    }
+
+    private static Nodes.Loss loss(Picture picture, LossPlan.Scope scope, Optional<String> majority) {
+        Optional<LossPlan.Shortfall> worst = LossPlan.of(picture, scope).stream().findFirst();
+        return new Nodes.Loss(
+                scope.label(),
+                worst.isEmpty() && majority.isEmpty(),
+                worst.map(LossPlan.Shortfall::vms).orElse(List.of()),
+                majority.map(lost -> "the loss of " + lost + " would leave no majority of the voters, so no VM would fail over")
+                        .or(() -> worst.map(LossPlan.Shortfall::text))
+                        .orElse("the loss of any one " + scope.label() + " would leave capacity for all VMs that can fail over"));
     }
 
     /** Returns the hosts that still accept plain text, or null unless a switch to TLS is unfinished. */

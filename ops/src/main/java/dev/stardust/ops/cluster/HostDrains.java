@@ -1,5 +1,6 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.scheduler.actor.DrainSurvey;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -79,8 +80,10 @@ public record HostDrains(Supplier<Member> node) {
             return member.hostDesk()
                     .look(host)
                     .exceptionally(silent -> Map.of())
-                    .thenCompose(views -> {
-                        DrainPlan plan = new DrainPlan(picture, host, drain, views, System.currentTimeMillis());
+                    .thenCombine(
+                            DrainSurvey.disruptions(picture, member.hostDesk(), host),
+                            (views, limits) -> new DrainPlan(picture, host, drain, views, System.currentTimeMillis()).within(limits))
+                    .thenCompose(plan -> {
                         return all(plan.vms().stream().map(step -> describe(picture, host, plan, step)))
                                 .thenCombine(
                                         all(plan.volumes().stream()

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Measures the cluster's disk usage, and frees unused chunks. */
+/** Measures the cluster's disk usage, checks its chunks, and frees the unused ones. */
 public record StorageService(Supplier<Member> node, JobTracker jobs) {
     public CompletionStage<Upkeep.Freed> prune(boolean boots) {
         Member member = node.get();
@@ -34,6 +34,10 @@ public record StorageService(Supplier<Member> node, JobTracker jobs) {
                                         + ": the bucket is versioned, so it keeps deleted objects."
                                         + " Add a lifecycle rule that expires noncurrent versions")
                                 .toList()))));
+    }
+
+    public CompletionStage<Upkeep.Check> check() {
+        return jobs.limit(Limit.CHECK, () -> new ClusterCheck(node.get()).run());
     }
 
     public CompletionStage<Usage.DiskSpace> usage() {

@@ -144,7 +144,7 @@ public record DeploymentChanges(
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     then.add(Kind.ROLLOUTS.delete(name));
-                    DeploymentStatus.stepKeys(picture, name).forEach(key -> then.add(Kind.ROLLOUT_STEPS.delete(key)));
+                    then.addAll(DeploymentStatus.deleteSteps(picture, name));
                     Revision.all(picture, name)
                             .keySet()
                             .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));

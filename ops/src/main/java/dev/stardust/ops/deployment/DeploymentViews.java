@@ -1,5 +1,6 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Limits;
@@ -28,8 +29,6 @@ import java.util.stream.Stream;
 
 /** Describes the existing deployments, their VMs and their revisions. */
 public record DeploymentViews(Supplier<Member> node, VmService vms) {
-    /** A value of {@link Kind#DEPLOYMENTS}. */
-    private record Size(Integer vms) {}
 
     public CompletionStage<Summary[]> list() {
         return vms.list().thenApply(all -> {
@@ -68,7 +67,7 @@ public record DeploymentViews(Supplier<Member> node, VmService vms) {
     }
 
     private static Integer size(Picture picture, String name) {
-        return Json.read(picture.all(Kind.DEPLOYMENTS).get(name), Size.class).vms();
+        return DeploymentEntry.of(picture, name).orElseThrow().vms();
     }
 
     /** Accepts the VMs that the deployment's file has. The file is parsed only if there may be others. */

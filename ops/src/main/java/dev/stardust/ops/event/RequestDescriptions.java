@@ -81,6 +81,7 @@ public final class RequestDescriptions {
             Map.entry(Tiers.UNPIN, "unpin %s from L2"),
             Map.entry(Upkeep.REBALANCE, "rebalance the cluster"),
             Map.entry(Upkeep.PRUNE, "free unused chunks"),
+Map.entry(Upkeep.CHECK, "check the chunks"),
             Map.entry(Upkeep.SET, "change setting %s"),
             Map.entry(Upkeep.LABEL, "set or show the labels of host %s"),
             Map.entry(Volumes.CREATE, "create a volume"),

@@ -38,6 +38,7 @@ final class ChunkReplicator implements AutoCloseable {
     private final Catalog catalog;
     private final ChunkNode chunks;
     private final long bytesPerSecond;
+    private final Object removing;
     private final CopyTimes times = new CopyTimes();
     private final Lane lane = Background.shared().lane("copies");
     private final Registry.Watch watch;
@@ -51,8 +52,12 @@ final class ChunkReplicator implements AutoCloseable {
     private SingleChunks single;
     private boolean isCountReported;
 
-    /** @param bytesPerSecond the bandwidth limit; 0 disables re-replication */
-    ChunkReplicator(String host, Registry registry, Catalog catalog, ChunkNode chunks, long bytesPerSecond) {
+    /**
+     * @param bytesPerSecond the bandwidth limit; 0 disables re-replication
+     * @param removing the lock that is held while surplus chunks are removed
+     */
+    ChunkReplicator(String host, Registry registry, Catalog catalog, ChunkNode chunks, long bytesPerSecond, Object removing) {
+        this.removing = removing;
         this.host = host;
         this.catalog = catalog;
         this.chunks = chunks;
@@ -147,7 +152,9 @@ final class ChunkReplicator implements AutoCloseable {
                 return;
             }
             single.anew();
-            pass.run((done, total) -> report(due.at((int) (99 * done / Math.max(1, total)), "")), single::given);
+            synchronized (removing) {
+                pass.run((done, total) -> report(due.at((int) (99 * done / Math.max(1, total)), "")), single::given);
+            }
             copied = pass.holders();
             report(times.standing(due.at(100, ""), due));
         } catch (IOException e) {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import java.util.Set;
+import dev.stardust.chunk.chunk.ChunkId;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.memory.MemoryTier;
@@ -138,6 +140,16 @@ public final class HostTiers implements AutoCloseable {
                 memory.onRead(map.id(extent));
             }
         }
+    }
+
+    /** Deletes chunks that other hosts have. */
+    void evict(List<ChunkId> ids) throws IOException {
+        store.mover().evict(ids, maps::redirect);
+    }
+
+    /** Lets the disks of this host read the chunks that were fetched again. */
+    void redirect(Set<ChunkId> ids) throws IOException {
+        maps.redirect(ids);
     }
 
     MemoryTier memory() {

@@ -74,6 +74,7 @@ public final class Member implements AutoCloseable {
     private final Catalog catalog;
     private final Hosts hosts;
     private final HostLease lease;
+    private final Object chunkPlacement = new Object();
     private final CompletableFuture<Void> left = new CompletableFuture<>();
     private ClusterKeyStore keys;
     private EncryptionRuntime encryption;
@@ -82,6 +83,7 @@ public final class Member implements AutoCloseable {
     private Keepers keepers;
     private MemoryRuntime memoryRuntime;
     private ImageLoader imageLoader;
+    private StoreChecks checks;
     private ClusterNode<NodeGuardian.Command> node;
 
     private Member(Settings settings, Identity identity, RaftRegistry registry, Credentials credentials) {
@@ -168,7 +170,8 @@ public final class Member implements AutoCloseable {
 
         vms.startClusterNetwork();
         keepers.startBeforeActors(registry, chunks(), data);
-        NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
+        checks = new StoreChecks(this);
+NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
                 self,
                 () -> directory.seedNodes(hostId, self),
@@ -177,7 +180,7 @@ public final class Member implements AutoCloseable {
                 guardian::create,
                 credentials));
         components.add(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
-        components.add(new ChunkReplicator(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20));
+        components.add(new ChunkReplicator(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20, chunkPlacement));
         components.add(new DiskSpaceMonitor(
                 hostId,
                 registry,
@@ -187,6 +190,7 @@ public final class Member implements AutoCloseable {
         imageLoader = components.add(new ImageLoader(this));
         ImageServer.start(settings).ifPresent(components::add);
         storage.tiers().start();
+components.add(checks).start();
         guardian.awaitInventory();
         memoryRuntime.start(components);
     }
@@ -262,6 +266,16 @@ public final class Member implements AutoCloseable {
     /** Returns the time until this host's lease runs out, or zero. */
     public Duration leaseRemaining() {
         return lease.remaining();
+    }
+
+    /** Held while surplus chunks are removed, and during a replication pass; see {@link SurplusChunks#isSettled}. */
+    Object chunkPlacement() {
+        return chunkPlacement;
+    }
+
+    /** Internal: not part of the supported API. */
+    public StoreChecks checks() {
+        return checks;
     }
 
     HostLease lease() {

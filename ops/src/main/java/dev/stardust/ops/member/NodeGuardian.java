@@ -69,7 +69,8 @@ final class NodeGuardian {
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
             context.spawn(TierQueries.create(member), TierQueries.NAME);
-            member.memoryRuntime().spawn(context, host);
+            context.spawn(member.checks().behavior(), StoreChecks.NAME);
+member.memoryRuntime().spawn(context, host);
             machineEvents.to(host, migrations);
             vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {

@@ -238,6 +238,7 @@ public final class Nodes {
      * @param full the names of the hosts whose disk is full
      * @param tls whether the responding node has the cluster's certificate authority
      * @param switching the hosts that still accept plain text during a switch to TLS; else missing
+     * @param losses whether the VMs that can fail over would survive the loss of a host, and of a zone if there are any; missing from an older node
      */
     public record Cluster(
             String uuid,
@@ -255,7 +256,13 @@ public final class Nodes {
             Boolean tls,
             SingleCopies singleCopies,
             List<String> full,
-            List<Switching> switching) {
+            List<Switching> switching,
+            List<Loss> losses) {
+        /** Creates the response of a version that does not report the reserve. */
+        public Cluster(String uuid, String leader, long term, int hosts, int alive, int vms, int images, long chunks, long storedBytes, Long ringEpoch, Integer replication, List<Copying> copying, Boolean tls, SingleCopies singleCopies, List<String> full, List<Switching> switching) {
+            this(uuid, leader, term, hosts, alive, vms, images, chunks, storedBytes, ringEpoch, replication, copying, tls, singleCopies, full, switching, null);
+        }
+
         /** Creates the response of a version that reports neither full disks nor TLS stages. */
         public Cluster(
                 String uuid,
@@ -351,6 +358,14 @@ public final class Nodes {
                     null);
         }
     }
+
+    /**
+     * What would happen to the VMs that can fail over after the worst loss of one host or zone.
+     *
+     * @param survived whether all of them would restart elsewhere
+     * @param stranded the VMs that would find no capacity
+     */
+    public record Loss(@OneOf({"host", "zone"}) String scope, boolean survived, List<String> stranded, String message) {}
 
     /**
      * One row in the list of a cluster's hosts.

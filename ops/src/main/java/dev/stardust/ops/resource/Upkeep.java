@@ -48,6 +48,14 @@ public final class Upkeep {
             .withFlag("boots")
             .asJob()
             .withoutGcHold();
+    public static final Operation<Void, Check> CHECK = Operation.post(
+                    "/cluster/check",
+                    Void.class,
+                    Check.class,
+                    "Read all chunks on all live hosts, restore damaged and missing copies, remove surplus copies, and list what is lost.")
+            .asJob()
+            .withoutGcHold();
+
     public static final Operation<Void, Setting[]> SETTINGS =
             Operation.get("/settings", Setting[].class, "List the cluster settings.");
     public static final Operation<Value, Setting> SET =
@@ -142,6 +150,27 @@ public final class Upkeep {
             this(bytes, List.of());
         }
     }
+
+    /**
+     * The result of a check of the chunk store.
+     *
+     * @param hosts the result of each host, including those that could not be checked
+     * @param lost the objects with a chunk that no live host and no bucket has, such as "image debian"
+     * @param affectedVms the VMs whose disks, volumes or saved state are among them
+     */
+    public record Check(List<HostCheck> hosts, List<String> lost, List<String> affectedVms) {}
+
+    /**
+     * One host's part of a check.
+     *
+     * @param damaged the number of its chunks that were damaged
+     * @param restored the number of damaged or missing copies that it has fetched
+     * @param surplusBytes the size of the surplus copies that it has removed
+     * @param lostChunks the number of lost chunks; no other host counts the same ones
+     * @param lost up to 500 objects with lost chunks
+     * @param problem why the check is incomplete, or empty
+     */
+    public record HostCheck(String host, long readBytes, long damaged, long restored, long surplusBytes, long lostChunks, List<String> lost, String problem) {}
 
     /**
      * A cluster setting and its value.

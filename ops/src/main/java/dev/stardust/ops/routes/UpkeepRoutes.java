@@ -18,7 +18,8 @@ record UpkeepRoutes(Rebalancer rebalancer, StorageService storage, ClusterSettin
                 .on(Upkeep.BALANCE, call -> rebalancer.balance(call.is("force")))
                 .on(Upkeep.REBALANCE, call -> rebalancer.rebalance(call.is("force"), call.job()))
                 .on(Upkeep.PRUNE, call -> storage.prune(call.is("boots")))
-                .on(Upkeep.SETTINGS, call -> settings.settings())
+                .on(Upkeep.CHECK, call -> storage.check())
+.on(Upkeep.SETTINGS, call -> settings.settings())
                 .on(
                         Upkeep.SET,
                         call -> settings.set(

@@ -1,5 +1,10 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.scheduler.placement.MoveCost;
+import dev.stardust.vm.catalog.Kind;
+import java.util.Collections;
+import dev.stardust.scheduler.placement.ZoneCounts;
+import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -62,13 +67,9 @@ public record Balance(HostDesk hosts) {
 
     /** Returns why rebalancing never migrates a VM, or empty if it may. */
     public static Optional<String> fixedBy(Picture picture, VmEntry vm) {
-        try {
-            vm.spec().requireSavable();
-        } catch (ClusterException e) {
-            return Optional.of(e.getMessage());
-        }
-        if (!vm.spec().extras().volumes().isEmpty()) {
-            return Optional.of("it has volumes, which are migrated only on request");
+        Optional<String> notLive = picture.whyNotLive(vm.spec().name());
+        if (notLive.isPresent()) {
+            return notLive;
         }
         if (vm.ruled().stays()) {
             return Optional.of("it has 'rebalance: false'");
@@ -81,17 +82,37 @@ public record Balance(HostDesk hosts) {
                 .map(other -> "it is configured to run on the same host as " + other);
     }
 
+    /** Like {@link #fixedBy(Picture, VmEntry)}, but also considers the VMs that share its volumes and would move with it. */
+    static Optional<String> fixedBy(Picture picture, String name) {
+        for (String member : MovePlan.sharingVolumes(picture, name)) {
+            Optional<String> why = picture.isOn(member, picture.placed(name).host())
+                    ? fixedBy(picture, picture.vms().get(member))
+                    : Optional.of("it is on another host until an unfinished move has ended");
+            if (why.isPresent()) {
+                return why.map(text -> ofMember(name, member, text));
+            }
+        }
+        return Optional.empty();
+    }
+
+    private static String ofMember(String name, String member, String why) {
+        return member.equals(name) ? why : "it shares a volume with " + member + ", which stays: " + why;
+    }
+
     /**
      * Proposes up to {@code most} migrations. Queries hosts only if the cluster state suggests that a migration would
      * help.
      */
     public CompletionStage<Proposal> propose(Picture picture, Choice choice, int most) {
-        return propose(picture, HostView.of(picture), choice, most);
+        return propose(picture, Set.of(), choice, most);
     }
 
-    /** Proposes only migrations between these hosts. */
-    CompletionStage<Proposal> propose(Picture picture, List<HostView> all, Choice choice, int most) {
+    /** Proposes only migrations that involve none of the {@code busy} hosts. */
+    CompletionStage<Proposal> propose(Picture picture, Set<String> busy, Choice choice, int most) {
         boolean packs = ClusterSetting.REBALANCE.in(picture).equals("pack");
+        List<HostView> everywhere = HostView.of(picture);
+        ZoneCounts zones = ZoneCounts.of(everywhere);
+        List<HostView> all = everywhere.stream().filter(host -> !busy.contains(host.id())).toList();
         Set<String> wantedBeside = picture.vms().values().stream()
                 .map(vm -> vm.ruled().with())
                 .filter(Objects::nonNull)
@@ -99,22 +120,16 @@ public record Balance(HostDesk hosts) {
         Map<String, Candidate> guessed = new TreeMap<>();
         picture.vms().forEach((name, vm) -> {
             if (picture.placements().containsKey(name) && picture.goingTo(name).isEmpty()) {
-                guessed.put(
-                        name,
-                        new Candidate(
-                                Demand.leaving(picture, vm, vm.spec().needs()),
-                                picture.placed(name).host(),
-                                0));
+                guessed.put(name, new Candidate(Demand.leaving(picture, vm, vm.spec().needs()), picture.placed(name).host(), 0));
             }
         });
         List<Candidate> free = guessed.values().stream()
-                .filter(guess ->
-                        fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty())
+                .filter(guess -> fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty())
                 .toList();
         // Plan with all VMs, to report why some stay. Also plan with only the movable VMs, so that the others do not
         // use up the limit.
         Set<String> sources = Stream.of(List.copyOf(guessed.values()), free)
-                .flatMap(some -> RebalancePlan.of(all, some, Math.max(most, all.size()), packs).stream())
+                .flatMap(some -> RebalancePlan.of(all, zones, some, Math.max(most, all.size()), packs).stream())
                 .map(RebalancePlan.Step::from)
                 .collect(Collectors.toCollection(HashSet::new));
         // The plans above may have used up their limit on VMs that turn out to be unable to move.
@@ -124,24 +139,47 @@ public record Balance(HostDesk hosts) {
         Map<String, String> staying = new ConcurrentSkipListMap<>();
         Map<String, Candidate> measured = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> asked = new ArrayList<>();
+        Set<String> seen = new HashSet<>(choice.spared());
         guessed.forEach((name, guess) -> {
-            if (sources.contains(guess.host()) && !choice.spared().contains(name) && asked.size() < MAX_MEASURED) {
-                VmEntry vm = picture.vms().get(name);
-                fixedBy(picture, vm)
-                        .or(() -> Optional.of("another VM is configured to run on the same host as this one")
-                                .filter(why -> wantedBeside.contains(name)))
-                        .ifPresentOrElse(
-                                why -> staying.put(name, why),
-                                () -> asked.add(measure(picture, vm, guess.host(), choice)
-                                        .handle((found, failure) -> failure == null
-                                                ? measured.put(name, found)
-                                                : staying.put(name, Causes.text(failure)))
-                                        .toCompletableFuture()));
+            if (!sources.contains(guess.host()) || seen.contains(name) || asked.size() >= MAX_MEASURED) {
+                return;
             }
+            List<String> group = MovePlan.sharingVolumes(picture, name);
+            seen.addAll(group);
+            fixedBy(picture, name)
+                    .or(() -> Optional.of("another VM is configured to run on the same host as this one")
+                            .filter(why -> !Collections.disjoint(wantedBeside, group)))
+                    .ifPresentOrElse(
+                            why -> staying.put(name, why),
+                            () -> asked.add(measureTogether(picture, everywhere, group, choice)
+                                    .handle((found, failure) -> failure == null
+                                            ? measured.put(name, found)
+                                            : staying.put(name, Causes.text(failure)))));
         });
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-                .thenApply(done ->
-                        new Proposal(RebalancePlan.of(all, List.copyOf(measured.values()), most, packs), staying));
+                .thenApply(done -> new Proposal(RebalancePlan.of(all, zones, List.copyOf(measured.values()), most, packs), staying));
+    }
+
+    /** Measures VMs that share volumes as one candidate, which has the name of the first. */
+    private CompletableFuture<Candidate> measureTogether(Picture picture, List<HostView> all, List<String> group, Choice choice) {
+        String host = picture.placed(group.get(0)).host();
+        List<CompletableFuture<Candidate>> asked = group.stream()
+                .map(member -> measure(picture, picture.vms().get(member), host, choice)
+                        .exceptionally(failure -> {
+                            throw stays(ofMember(group.get(0), member, Causes.text(failure)));
+                        })
+                        .toCompletableFuture())
+                .toList();
+        return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new)).thenApply(done -> {
+            List<Candidate> each = asked.stream().map(CompletableFuture::join).toList();
+            return new Candidate(
+                    MovePlan.leavingTogether(all, each.stream().map(Candidate::demand).toList()),
+                    host,
+                    each.stream().mapToLong(Candidate::bytes).sum(),
+                    each.stream().anyMatch(Candidate::movedRecently),
+                    target -> each.stream().mapToLong(vm -> vm.bytesTo().applyAsLong(target)).sum(),
+                    each.size());
+        });
     }
 
     /** Returns the host that a VM can migrate to unnoticed, or fails with the reason. Internal: not part of the supported API. */
@@ -151,7 +189,8 @@ public record Balance(HostDesk hosts) {
         Placer others = new Placer(HostView.of(picture).stream()
                 .filter(view -> !view.id().equals(host))
                 .toList());
-        Optional<String> fixed = fixedBy(picture, vm);
+        Optional<String> fixed = fixedBy(picture, vm)
+                .or(() -> Optional.of("it shares a volume, or has a read-only one").filter(why -> RebalanceSteps.takesSteps(picture, name)));
         if (fixed.isPresent()
                 || picture.vms().values().stream()
                         .anyMatch(other -> name.equals(other.ruled().with()))) {
@@ -192,11 +231,18 @@ public record Balance(HostDesk hosts) {
                         if (!nat.isEmpty() && !devices.hasNoConnections()) {
                             throw stays("it may have network connections that a migration would break");
                         }
+                        long bytes = devices.diskBytes()
+                                + picture.find(Kind.MEMORY_USE, host)
+                                        .map(use -> use.largestMib().get(name))
+                                        .map(mib -> (long) mib << 20)
+                                        .orElseGet(devices::memoryBytes);
                         return new Candidate(
                                 Demand.leaving(picture, vm, view.hypervisorName()),
                                 host,
-                                devices.ownBytes(),
-                                choice.settledMs() > 0 && Rebalancer.hasMovedRecently(picture, name));
+                                bytes,
+                                choice.settledMs() > 0 && Rebalancer.hasMovedRecently(picture, name),
+                                MoveCost.of(picture, vm, bytes, System.currentTimeMillis()),
+                                1);
                     });
         });
     }

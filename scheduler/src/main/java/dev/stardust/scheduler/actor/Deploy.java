@@ -72,10 +72,10 @@ public record Deploy(
         return new WishPlan(
                 plan.changes().stream().map(VmChange::vm).collect(Collectors.toSet()),
                 plan.changes(),
-                plan.change(rollout),
+                rollout.isBatched() ? new Change<>(List.of(), List.of(), null) : plan.change(rollout),
                 (catalog, hosts, progress) -> stopped == null
                         ? new RolloutExecutor(catalog, hosts, rollout, progress).run()
-                        : addStopped(catalog, hosts, plan.steps().get(0)));
+                        : addStopped(catalog, hosts, plan.steps().get(0)), rollout.isBatched() ? plan.batches(rollout) : List.of());
     }
 
     /** Removes the VM from the cluster state again if its host does not take it. */

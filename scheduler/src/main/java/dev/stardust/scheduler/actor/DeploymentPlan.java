@@ -1,5 +1,10 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.spec.Update;
+import dev.stardust.vm.catalog.DeploymentEntry;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.scheduler.placement.LossPlan;
+import java.util.stream.Stream;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -49,7 +54,7 @@ import java.util.stream.Collectors;
  */
 public final class DeploymentPlan {
     /** The epoch of a VM's first placement. */
-    private static final long FIRST_EPOCH = 1;
+    static final long FIRST_EPOCH = 1;
 
     private static final int ID_DIGITS = 12;
 
@@ -144,6 +149,7 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
+        LossPlan.requireReserve(picture, deployment.isEmpty() && !wanted.isEmpty() ? "run VM " + wanted.get(0).spec().name() : "deploy " + deployment, plan::outcome);
         plan.networkClaims =
                 NetworkClaims.of(picture, unplaced.stream().map(Step::entry).toList());
         if (wanted.stream().map(vm -> vm.spec().linux()).anyMatch(linux -> linux != null && linux.layered())) {
@@ -166,6 +172,15 @@ public final class DeploymentPlan {
                             + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
         }
         return plan;
+    }
+
+    /** Returns the VMs' entries and placements once the deploy has finished. */
+    private List<Op> outcome() {
+        return steps.stream()
+                .flatMap(step -> step.before() == null
+                        ? Stream.of(Kind.VMS.put(step.vm(), step.entry()), Kind.PLACEMENTS.put(step.vm(), step.place()))
+                        : Stream.of(Kind.VMS.put(step.vm(), step.entry())))
+                .toList();
     }
 
     private static boolean hasPolicies(VmEntry vm) {
@@ -298,14 +313,14 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
-        picture.vms().forEach((name, entry) -> {
+        for (String name : deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
             VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.STOP : VmChange.Kind.GONE;
             Placement place = picture.placements().get(name);
-            boolean ours = !deployment.isEmpty() && entry.deployment().equals(deployment);
-            if (ours && place != null && !there.contains(name)) {
+            if (place != null && !there.contains(name)) {
+                VmEntry entry = picture.vms().get(name);
                 steps.add(new Step(VmChange.of(name, place.host(), kind), entry, entry, place));
             }
-        });
+        }
     }
 
     /** Returns the change to each VM, as shown to users. */
@@ -376,7 +391,8 @@ public final class DeploymentPlan {
                         options.revision() == null ? "" : options.revision().note(),
                         null),
                 steps,
-                stored);
+                stored,
+                picture);
     }
 
     /**
@@ -404,19 +420,52 @@ public final class DeploymentPlan {
                 then.add(Kind.VMS.put(step.vm(), step.before().numbered(previous)));
             }
         }
-        // A new volume is kept even if the VMs are rolled back.
-        volumes.used(i -> steps.get(i).place().host()).forEach((name, volume) -> {
-            when.add(picture.unchanged(Kind.VOLUMES, name));
-            then.add(Kind.VOLUMES.put(name, volume));
+        volumeChanges().forEach(volume -> {
+            when.addAll(volume.when());
+            then.addAll(volume.then());
         });
+        then.addAll(deploymentOps());
+        return new Change<>(when, then, this);
+    }
+
+    /** Returns the transactions that store a {@link LargeRollout}. Only the last one has an effect on VMs. */
+    List<Change<Void>> batches(Rollout rollout) {
+        Stream<Op> ops = Stream.of(
+                        DeploymentStatus.stepKeys(picture, deployment).stream().map(Kind.ROLLOUT_STEPS::delete),
+                        rollout.allRecords())
+                .flatMap(some -> some);
+        // The last claim moves the pointer that the condition tests.
+        Stream<Change<Void>> claims = networkClaims.then().stream().map(op -> new Change<>(networkClaims.when(), List.of(op), null));
+        List<Change<Void>> batches = LargeRollout.batches(
+                Stream.of(ops.map(op -> new Change<Void>(List.of(), List.of(op), null)), claims, volumeChanges()).flatMap(some -> some));
+        List<Op> last = new ArrayList<>(rollout.begin(picture));
+        last.addAll(deploymentOps());
+        batches.add(new Change<>(List.of(), last, null));
+        return batches;
+    }
+
+    /** A new volume is kept even if the VMs are rolled back. */
+    private Stream<Change<Void>> volumeChanges() {
+        return volumes.used(i -> steps.get(i).place().host()).entrySet().stream()
+                .map(volume -> new Change<>(
+                        List.of(picture.unchanged(Kind.VOLUMES, volume.getKey())),
+                        List.of(Kind.VOLUMES.put(volume.getKey(), volume.getValue())),
+                        null));
+    }
+
+    private List<Op> deploymentOps() {
+        List<Op> ops = new ArrayList<>();
         if (!deployment.isEmpty()) {
-            then.add(
-                    Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
+            // A restore of one VM comes without the deployment's file.
+            Integer limit = options.revision() == null
+                    ? DeploymentEntry.of(picture, deployment).map(DeploymentEntry::maxUnavailable).orElse(null)
+                    : Optional.ofNullable(options.update()).map(Update::maxUnavailable).orElse(null);
+            ops.add(new DeploymentEntry(volumes.vms().size(), limit).put(deployment));
         }
         if (revision != previous) {
-            then.addAll(Rollout.addRevision(picture, deployment, revision, options.revision()));
+            ops.addAll(Rollout.addRevision(picture, deployment, revision, options.revision()));
         }
-        return new Change<>(when, then, this);
+        return ops;
     }
 
     private static void requireCanSleep(Picture picture, VmEntry vm) {

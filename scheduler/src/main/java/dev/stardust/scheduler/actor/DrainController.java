@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.scheduler.placement.Disruptions;
+import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
@@ -59,6 +61,9 @@ final class DrainController {
     /** The attempts to move each VM or volume during the current drain. */
     private final Map<Item, Tries> migrations = new ConcurrentHashMap<>();
 
+    private long restartsBegun;
+    private CompletableFuture<?> lastRestart = CompletableFuture.completedFuture(null);
+
     /** A VM at one placement, or a volume on one host. */
     private record Item(String name, boolean isVolume, Placement place) {
         static Item vm(Picture picture, String vm) {
@@ -103,19 +108,28 @@ final class DrainController {
                         || picture.find(Kind.DRAINS, item.place().host()).isEmpty());
         for (String host : picture.all(Kind.DRAINS).keySet()) {
             if (picture.living().contains(host)) {
+                long seen = restartsSeen();
                 hosts.look(host).thenCompose(views -> catalog.current()
-                        .thenAccept(now -> act(now, host, views, System.currentTimeMillis())));
+                        .thenCompose(now -> DrainSurvey.disruptions(now, hosts, host))
+                        .thenAccept(limits -> act(limits, host, views, seen, System.currentTimeMillis())));
             }
         }
     }
 
-    private synchronized void act(Picture picture, String host, Map<String, VmView> views, long nowMs) {
+    /** Returns the number of moves with a restart that have been requested; -1 while one of them has no response yet. */
+    private synchronized long restartsSeen() {
+        return lastRestart.isDone() ? restartsBegun : -1;
+    }
+
+    /** @param seen the result of {@link #restartsSeen} before the hosts were asked */
+    private synchronized void act(Disruptions limits, String host, Map<String, VmView> views, long seen, long nowMs) {
+        Picture picture = limits.picture();
         DrainEntry drain = picture.find(Kind.DRAINS, host).orElse(null);
         if (drain == null) {
             return;
         }
         triedMs.keySet().removeIf(item -> !item.isThere(picture));
-        DrainPlan plan = new DrainPlan(picture, host, drain, views, nowMs);
+        DrainPlan plan = new DrainPlan(picture, host, drain, views, nowMs).within(limits);
         StopCause cause = StopCause.drainOf(picture.hostName(host));
         plan.vms().stream().filter(step -> step.fate() == Fate.STOPS).forEach(step -> stop(host, step.vm(), cause));
         Map<Item, Step> steps = new LinkedHashMap<>();
@@ -143,7 +157,9 @@ final class DrainController {
                 .toList();
         for (Item item : waiting) {
             RetryPolicy retry = steps.get(item).fate() == Fate.STUCK && restarts.test(item) ? RESTARTS : MOVES;
-            if (free > 0
+            // The survey must show every earlier restart, also that of another drain.
+            boolean outdated = restarts.test(item) && !limits.views().isEmpty() && seen != restartsBegun;
+            if (free > 0 && !outdated
                     && isDue(item, retry, nowMs)
                     && begin(picture, plan, item, steps.get(item).to(), nowMs)) {
                 free--;
@@ -234,7 +250,14 @@ final class DrainController {
                 .get(offline.source())
                 .failureOf(offline.names().get(0))
                 .isPresent();
-        attempt(item, offline.names(), !explained, () -> moveOffline.apply(offline, restarts));
+        attempt(item, offline.names(), !explained, () -> {
+            CompletionStage<Scheduler.Decided> response = moveOffline.apply(offline, restarts);
+            if (!restarts.isEmpty()) {
+                restartsBegun++;
+                lastRestart = response.toCompletableFuture();
+            }
+            return response;
+        });
     }
 
     /** @param reports whether to record repeated failures, for the reservations with these names */

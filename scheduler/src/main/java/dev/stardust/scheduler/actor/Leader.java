@@ -74,7 +74,7 @@ public final class Leader {
         return host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request)
-                        .thenApply(decided -> decided.elsewhere() ? null : new Decision(host, decided));
+                        .thenApply(decided -> decided.elsewhere() ? null : new Decision(host, decided.unpacked()));
     }
 
     /** Polls the host that accepted a request until the work has finished. Fails with the reason if the work failed. */

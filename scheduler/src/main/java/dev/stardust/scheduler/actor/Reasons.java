@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
@@ -50,7 +51,7 @@ public record Reasons(Picture picture, String name) {
                 why.add("had the required labels " + rules.require());
             }
             if (!vm().group().isEmpty()) {
-                why.add("had the fewest VMs of " + vm().group());
+                why.add("had the fewest VMs of " + vm().group() + (HostLabels.zones(picture).byHost().isEmpty() ? "" : " in its zone"));
             }
             if (!rules.prefer().isEmpty()) {
                 why.add("matched the most preferred labels " + rules.prefer());
@@ -97,7 +98,7 @@ public record Reasons(Picture picture, String name) {
         if (target.isPresent()) {
             return "it is migrating to " + picture.hostName(target.get());
         }
-        return Balance.fixedBy(picture, vm())
+        return Balance.fixedBy(picture, name)
                 .or(() -> Optional.of("the cluster setting 'rebalance' is off")
                         .filter(why -> !ClusterSetting.REBALANCE.isOn(picture)))
                 .map(why -> "it stays on its host: " + why)

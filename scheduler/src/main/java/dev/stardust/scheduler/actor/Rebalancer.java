@@ -37,29 +37,31 @@ final class Rebalancer {
 
     private final Catalog catalog;
     private final Balance balance;
-    private final BiConsumer<Attempt, String> move;
+    private final RebalanceSteps steps;
 
     /** The time of the last attempt to migrate each VM. A VM whose migration failed waits behind the others. */
     private final Map<String, Long> triedMs = new ConcurrentHashMap<>();
 
     private volatile long pausedUntilMs;
 
-    Rebalancer(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move) {
+    Rebalancer(Catalog catalog, HostDesk hosts, RebalanceSteps steps) {
         this.catalog = catalog;
         this.balance = new Balance(hosts);
-        this.move = move;
+        this.steps = steps;
     }
 
     /** Starts the next migrations without blocking. */
     void tick() {
         Picture picture = catalog.now();
         long nowMs = nowMs();
+        Set<String> unfinished = steps.advance(picture);
         if ((pausedUntilMs != 0 && nowMs < pausedUntilMs)
                 || !ClusterSetting.REBALANCE.isOn(picture)
                 || !picture.allHaveLevel(HostEntry.UPKEEP_LEVEL)) {
             return;
         }
         Set<String> busy = busyHosts(picture);
+busy.addAll(unfinished);
         if (picture.living().stream().filter(host -> !busy.contains(host)).count() < 2) {
             return;
         }
@@ -70,23 +72,14 @@ final class Rebalancer {
         CompletableFuture.supplyAsync(() -> new Balance.Choice(afterMs, false, Set.copyOf(triedMs.keySet())))
                 .thenComposeAsync(choice -> balance.propose(
                         picture,
-                        HostView.of(picture).stream()
-                                .filter(host -> !busy.contains(host.id()))
-                                .toList(),
+busy,
                         choice,
                         AT_ONCE))
                 .thenAccept(proposal -> {
                     pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, pauseMs) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
                         triedMs.put(step.vm(), nowMs);
-                        move.accept(
-                                new Attempt(
-                                        UUID.randomUUID().toString(),
-                                        step.vm(),
-                                        step.from(),
-                                        step.to(),
-                                        picture.placed(step.vm()).epoch()),
-                                "to rebalance the cluster: " + step.why());
+steps.begin(picture, step);
                     }
                 })
                 .exceptionally(failure -> {
@@ -107,10 +100,10 @@ final class Rebalancer {
     /** Returns the sources and targets of the running moves. Their load is about to change. */
     static Set<String> busyHosts(Picture picture) {
         Set<String> busy = new HashSet<>();
-        picture.placements().forEach((vm, place) -> picture.goingTo(vm).ifPresent(target -> {
-            busy.add(place.host());
-            busy.add(target);
-        }));
+        for (String vm : picture.index().moving()) {
+            busy.add(picture.placed(vm).host());
+            picture.goingTo(vm).ifPresent(busy::add);
+        }
         return busy;
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -70,6 +71,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
         ContainerRules.requireAdmissible(picture, List.of(wanted.spec()));
         requireCapacity(picture, before, wanted, host);
         requireQuota(picture, before, wanted);
+LossPlan.requireReserve(picture, "change VM " + vm, () -> List.of(Kind.VMS.put(vm, wanted)));
 
         ResizeEntry resize = new ResizeEntry(id, wanted, timeoutS);
         List<Compare> when = new ArrayList<>();

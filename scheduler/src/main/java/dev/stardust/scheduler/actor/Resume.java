@@ -36,6 +36,16 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                             ErrorCode.CONFLICT,
                             "cannot resume the deploy: " + deployment + " was deployed again or removed")));
         }
+        if (entry.unwritten() != null) {
+            // The next request resumes the rollout, once all its VMs exist.
+            return new WishPlan(
+                    Set.of(),
+                    List.of(),
+                    new Change<>(List.of(), List.of(), null),
+                    (catalog, hosts, progress) -> new RolloutWriter(catalog, rollout).writeEntries().handle((written, failure) -> {
+                        throw new RolloutWriter.HandedOver(failure);
+                    }));
+        }
         return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     events.add("deployment", deployment, "the leader is resuming the interrupted " + entry.note());

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.stream.Collectors;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -55,31 +57,40 @@ final class Rollout {
     private final List<Step> steps;
     private final boolean stored;
 
-    /** Whether one transaction cannot write all VMs. Such a rollout is not stored, and writes unchanged VMs one by one. */
+    /** Whether one transaction cannot write all VMs. While older nodes run, such a rollout is not stored, and writes unchanged VMs one by one. */
     private final boolean large;
 
     /** The stage that each VM reached under an earlier leader; null unless the rollout is resumed. */
     private final Map<String, Stage> found;
 
+    /** The position of each VM in a {@link LargeRollout}; null for any other rollout. */
+    private final Map<String, Integer> positions;
+
     /** @param storable false for a single VM, and while older nodes run that would not resume the rollout */
-    Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable) {
-        this(deployment, entry, steps, storable, null);
+    Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Picture picture) {
+        long bytes = steps.stream().mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES).sum();
+        boolean batched = storable
+                && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
+                && (steps.size() > MAX_STEPS / 4
+                        || bytes > MAX_BYTES / 2
+                        || !DeploymentStatus.stepKeys(picture, deployment).isEmpty());
+        this.deployment = deployment;
+        this.entry = batched ? entry.large(true) : entry;
+        this.steps = List.copyOf(steps);
+        this.large = batched || steps.size() > MAX_STEPS || bytes > MAX_BYTES;
+        this.stored = storable && (batched || !large);
+        this.found = null;
+        this.positions = batched ? IntStream.range(0, steps.size()).boxed().collect(Collectors.toMap(i -> steps.get(i).vm(), i -> i)) : null;
     }
 
-    private Rollout(
-            String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Map<String, Stage> found) {
+    private Rollout(String deployment, RolloutEntry entry, List<Step> steps, Map<String, Stage> found, Map<String, Integer> positions) {
         this.deployment = deployment;
         this.entry = entry;
         this.steps = List.copyOf(steps);
-        this.large = found == null
-                && (steps.size() > MAX_STEPS
-                        || steps.stream()
-                                        .mapToLong(step ->
-                                                Kind.VMS.write(step.entry()).length() + STEP_BYTES)
-                                        .sum()
-                                > MAX_BYTES);
-        this.stored = storable && !large;
+        this.large = positions != null;
+        this.stored = true;
         this.found = found;
+        this.positions = positions;
     }
 
     /**
@@ -89,7 +100,10 @@ final class Rollout {
     static Rollout resumed(Picture picture, String deployment, RolloutEntry entry) {
         List<Step> steps = new ArrayList<>();
         Map<String, Stage> found = new HashMap<>();
-        for (VmChange change : CompressedVmList.changes(entry.changes())) {
+        List<LargeRollout.Listed> listed = entry.changes() == null ? LargeRollout.changes(picture, deployment) : null;
+        for (VmChange change : listed == null
+                ? CompressedVmList.changes(entry.changes())
+                : listed.stream().map(LargeRollout.Listed::change).toList()) {
             VmEntry now = picture.vms().get(change.vm());
             Placement place = picture.placements().get(change.vm());
             if (now == null || place == null || !now.deployment().equals(deployment)) {
@@ -97,7 +111,7 @@ final class Rollout {
             }
             RolloutEntry.Step step = picture.find(Kind.ROLLOUT_STEPS, deployment + "/" + change.vm())
                     .orElse(null);
-            if (step != null) {
+            if (step != null && step.other() != null) {
                 found.put(change.vm(), step.stage());
                 steps.add(
                         step.stage() == Stage.WAITING
@@ -111,7 +125,8 @@ final class Rollout {
                 steps.add(new Step(VmChange.of(change.vm(), change.host(), VmChange.Kind.SAME), now, now, place));
             }
         }
-        return new Rollout(deployment, entry, steps, true, found);
+        return new Rollout(deployment, entry, steps, found,
+ listed == null ? null : listed.stream().collect(Collectors.toMap(each -> each.change().vm(), LargeRollout.Listed::position)));
     }
 
     String deployment() {
@@ -133,6 +148,11 @@ final class Rollout {
 
     boolean isLarge() {
         return large;
+    }
+
+    /** Whether this is a {@link LargeRollout}. */
+    boolean isBatched() {
+        return positions != null;
     }
 
     boolean isResumed() {
@@ -174,13 +194,15 @@ final class Rollout {
         if (kind == VmChange.Kind.RESTART) {
             return update() != null;
         }
-        return (large || (stored && update() != null && kind == VmChange.Kind.SAME)) && step.rewrites();
+        return !isBatched() && (large || (stored && update() != null && kind == VmChange.Kind.SAME)) && step.rewrites();
     }
 
     /** Returns the operations that store this rollout with its plan. */
     List<Op> begin(Picture now) {
         List<Op> ops = new ArrayList<>();
-        if (stored) {
+        if (isBatched()) {
+            ops.add(Kind.ROLLOUTS.put(deployment, entry.large(false)));
+        } else if (stored) {
             ops.add(Kind.ROLLOUTS.put(deployment, entry));
             steps.stream().filter(this::isDeferred).forEach(step -> ops.add(record(step, Stage.WAITING, step.entry())));
         } else if (now.find(Kind.ROLLOUTS, deployment).isPresent()) {
@@ -189,8 +211,15 @@ final class Rollout {
         return ops;
     }
 
+    /** Returns the steps that a {@link LargeRollout} begins with. */
+    Stream<Op> allRecords() {
+        return steps.stream().map(step -> step.before() == null || step.rewrites() || isDeferred(step)
+                ? record(step, Stage.WAITING, step.entry())
+                : record(step, Stage.WRITTEN, null));
+    }
+
     private Op record(Step step, Stage stage, VmEntry other) {
-        return Kind.ROLLOUT_STEPS.put(deployment + "/" + step.vm(), new RolloutEntry.Step(stage, other));
+        return isBatched() ? LargeRollout.record(deployment, positions.get(step.vm()), step.change(), stage, other) : Kind.ROLLOUT_STEPS.put(deployment + "/" + step.vm(), new RolloutEntry.Step(stage, other));
     }
 
     /** Writes a deferred VM's new entry, unless an earlier leader has written it. */
@@ -212,7 +241,7 @@ final class Rollout {
      * Adapts a planned entry to the VM's current entry. Since the plan, the VM may have been snapshotted, or failed
      * over from a snapshot.
      */
-    private static VmEntry keepingState(Step step, VmEntry planned, VmEntry there) {
+    static VmEntry keepingState(Step step, VmEntry planned, VmEntry there) {
         VmEntry made = planned.asMade();
         if (step.change().kind() != VmChange.Kind.RESTART) {
             return (there.first() == null ? planned : made.restoredAs(there.spec())).at(there.at());
@@ -341,9 +370,7 @@ final class Rollout {
     }
 
     private List<Op> deleteSteps(Picture now) {
-        List<Op> ops = new ArrayList<>();
-        DeploymentStatus.stepKeys(now, deployment).forEach(key -> ops.add(Kind.ROLLOUT_STEPS.delete(key)));
-        return ops;
+        return new ArrayList<>(DeploymentStatus.deleteSteps(now, deployment));
     }
 
     /** Ends an update that stops at a failed VM. The history and the deployment's status show why. */
@@ -427,7 +454,7 @@ final class Rollout {
     }
 
     /** Returns the steps that {@link #rollBack} leaves to {@link #renumber}. */
-    List<Step> renumberedLater() {
+    List<Step> renumberedFirst() {
         return large && entry.previous() > 0 ? steps : List.of();
     }
 

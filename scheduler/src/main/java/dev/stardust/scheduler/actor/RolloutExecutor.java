@@ -99,7 +99,7 @@ final class RolloutExecutor {
                         && step.change().kind() != VmChange.Kind.RESTART
                         && rollout.isDeferred(step));
         after(
-                each(unchanged, this::applyEntry),
+                writer.writeEntries().thenCompose(written -> each(unchanged, this::applyEntry)),
                 () -> advance(
                         rollout.isResumed()
                                 ? steps.resume(reached, rollout.failure().orElse(null))
@@ -544,12 +544,10 @@ final class RolloutExecutor {
                 .thenCompose(done -> each(rollout.beforeUndo(), batch -> writer.write("removing the new VMs", batch)))
                 .thenCompose(done -> why.isEmpty()
                         ? writer.write("removing the new VMs", rollout::undo)
-                        : writer.write("rolling back", picture -> rollout.rollBack(picture, why.get()))
-                                .thenCompose(back -> each(
-                                        rollout.renumberedLater().stream(),
-                                        step -> writer.write(
-                                                "rolling back " + step.vm(),
-                                                picture -> rollout.renumber(picture, step)))));
+                        : each(
+                                        rollout.renumberedFirst().stream(),
+                                        step -> writer.write("rolling back " + step.vm(), picture -> rollout.renumber(picture, step)))
+                                .thenCompose(back -> writer.write("rolling back", picture -> rollout.rollBack(picture, why.get()))));
     }
 
     private void undone(Throwable failure) {

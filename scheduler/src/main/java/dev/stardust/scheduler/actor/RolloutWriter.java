@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -63,5 +64,17 @@ final class RolloutWriter {
             }
             return new Change<>(when, change.then(), null);
         });
+    }
+
+    /** Writes the entries that a {@link LargeRollout} has yet to write. */
+    CompletionStage<Void> writeEntries() {
+        if (!rollout.isBatched()) {
+            return CompletableFuture.completedStage(null);
+        }
+        String deployment = rollout.deployment();
+        return catalog.current().thenCompose(now -> requireOwnership(now).all(Kind.ROLLOUTS).get(deployment).unwritten() == null
+                ? CompletableFuture.completedStage(null)
+                : write("storing the VMs of " + deployment, picture -> LargeRollout.writeNext(picture, deployment))
+                        .thenCompose(written -> writeEntries()));
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.concurrent.atomic.AtomicLong;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
@@ -71,9 +73,19 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
      * @param elsewhere true if this node is not the leader, so the request must be sent to the leader
      * @param id the id to use in {@link Follow}
      * @param changes the change to each VM
+     * @param packed the changes of a large deploy, compressed to fit in a message; else null. {@link Leader} unpacks them
      */
-    public record Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes)
+    public record Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes, @JsonInclude(JsonInclude.Include.NON_NULL) byte[] packed)
             implements ClusterMessage {
+        /** Creates a response that lists its changes. */
+        public Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes) {
+            this(code, message, elsewhere, id, changes, null);
+        }
+
+        Decided unpacked() {
+            return packed == null ? this : new Decided(code, message, elsewhere, id, CompressedVmList.changes(packed));
+        }
+
         private static final Decided ELSEWHERE = new Decided(null, "this node is not the leader", true, "", List.of());
 
         public Decided {
@@ -186,24 +198,18 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
-        BiConsumer<Attempt, String> move =
-                (attempt, why) -> self.tell(new RebalanceMove(new Move(attempt, why, nobody)));
         var timers = context.getSystem().scheduler();
+        Function<Function<ActorRef<Decided>, Command>, CompletionStage<Decided>> submit =
+                request -> AskPattern.ask(self, request::apply, Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS), timers);
         drains = new DrainController(
                 catalog,
                 this.hosts,
-                (attempt, why) -> AskPattern.ask(
-                        self,
-                        replyTo -> new Move(attempt, why, replyTo),
-                        Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS),
-                        timers),
-                (offline, restarts) -> AskPattern.ask(
-                        self,
-                        replyTo -> new MoveOffline(offline, restarts, Terms.USUAL, replyTo),
-                        Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS),
-                        timers),
+                (attempt, why) -> submit.apply(replyTo -> new Move(attempt, why, replyTo)),
+                (offline, restarts) -> submit.apply(replyTo -> new MoveOffline(offline, restarts, Terms.USUAL, replyTo)),
                 attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
-        rebalancer = new Rebalancer(catalog, this.hosts, move);
+        rebalancer = new Rebalancer(catalog, this.hosts, new RebalanceSteps(
+ (attempt, why) -> submit.apply(replyTo -> new RebalanceMove(new Move(attempt, why, replyTo))),
+ copy -> submit.apply(replyTo -> new MoveOffline(copy, Set.of(), Terms.USUAL, replyTo))));
     }
 
     /** Creates a scheduler. */
@@ -272,10 +278,15 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+        AtomicLong plannedIn = new AtomicLong();
         return catalog.change("planning a request", picture -> {
             OptionalLong term = catalog.leaderTerm();
+            plannedIn.set(term.orElse(0));
             if (!decides()) {
                 throw new IllegalStateException("this node is not the leader");
+            }
+            if (request.reserves()) {
+                LargeRollout.requireAllWritten(picture);
             }
             WishPlan plan = request.plan(picture, id);
             picture.all(Kind.RESIZES).keySet().stream()
@@ -298,7 +309,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                         + " and try again");
                     });
             return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
-        });
+        }).thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
     }
 
     /** A stored rollout locks its VMs even before this leader has resumed it. */
@@ -325,6 +336,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 }
             });
             Picture picture = catalog.now();
+            if (LargeRollout.withLeftovers(picture).isPresent()) {
+                queue.add(new DeleteSteps(getContext().getSystem().ignoreRef()));
+            }
             picture.all(Kind.RESIZES).forEach((vm, resize) -> {
                 boolean reachable = picture.find(Kind.PLACEMENTS, vm)
                         .filter(place -> picture.living().contains(place.host()))
@@ -429,7 +443,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private static Decided decided(Planned m) {
-        return new Decided(null, "", false, m.id(), m.plan().changes());
+        return m.plan().more().isEmpty()
+                ? new Decided(null, "", false, m.id(), m.plan().changes())
+                : new Decided(null, "", false, m.id(), List.of(), CompressedVmList.of(m.plan().changes()));
     }
 
     private Behavior<Command> onProgressUpdate(ProgressUpdate told) {

@@ -36,4 +36,9 @@ interface SchedulerRequest extends Scheduler.Command {
     default boolean isLong() {
         return false;
     }
+
+    /** Whether the request takes names or capacity, and can wait. */
+    default boolean reserves() {
+        return this instanceof Deploy || this instanceof Move || this instanceof RebalanceMove || this instanceof MoveOffline || this instanceof Resize;
+    }
 }

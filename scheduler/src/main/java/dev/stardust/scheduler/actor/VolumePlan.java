@@ -36,7 +36,11 @@ final class VolumePlan {
     VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
         this.picture = picture;
         there = picture.volumes();
-        there.forEach((name, volume) -> sizesMib.put(name, volume.sizeMib()));
+        wanted.stream()
+                .flatMap(vm -> vm.spec().extras().volumes().stream())
+                .map(VolumeMount::name)
+                .filter(there::containsKey)
+                .forEach(name -> sizesMib.put(name, there.get(name).sizeMib()));
         wanted.forEach(vm -> takeSizes(vm, back));
         wanted.forEach(vm -> vms.add(sized(vm)));
     }

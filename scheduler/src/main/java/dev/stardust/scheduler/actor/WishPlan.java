@@ -1,5 +1,9 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.vm.actor.HostDesk;
@@ -19,8 +23,28 @@ import java.util.function.Consumer;
  * @param changes the change to each VM, for the user
  * @param change the transaction to commit first
  * @param work the work to do after the commit
+ * @param more further transactions, which are committed in order before the next request is planned
  */
-record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work) {
+record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work, List<Change<Void>> more) {
+    WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work) {
+        this(vms, changes, change, work, List.of());
+    }
+
+    /** Commits {@link #more}. Fails if the term has ended or a condition no longer holds. */
+    CompletionStage<WishPlan> commitMore(Catalog catalog, long term) {
+        CompletionStage<WishPlan> done = CompletableFuture.completedStage(this);
+        for (Change<Void> next : more) {
+            AtomicBoolean tried = new AtomicBoolean();
+            done = done.thenCompose(plan -> catalog.change("storing a plan", picture -> {
+                if (tried.getAndSet(true)) {
+                    throw new ClusterException(ErrorCode.CONFLICT, "the cluster changed while the plan was being stored: try again");
+                }
+                return new WishPlan(vms, changes, next, work).inTerm(term);
+            }));
+        }
+        return done.thenApply(last -> this);
+    }
+
     /** Returns the transaction, with the condition that the Raft term is still {@code term}. */
     Change<WishPlan> inTerm(long term) {
         List<Compare> when = new ArrayList<>(change.when());

@@ -29,6 +29,7 @@ public final class CpuPublisher implements AutoCloseable {
     private final Catalog catalog;
     private final CpuMeter meter;
     private final CpuReport report;
+    private final HostReports<CpuUseEntry> reports;
     private final Lane lane = Background.shared().lane("cpu-use");
 
     public CpuPublisher(String host, Catalog catalog, Workers workers) {
@@ -36,6 +37,7 @@ public final class CpuPublisher implements AutoCloseable {
         this.catalog = catalog;
         meter = new CpuMeter(workers);
         report = new CpuReport(host);
+reports = new HostReports<>(catalog, Kind.CPU_USE, host);
         lane.every(POLL_MS, "reporting CPU use", this::poll);
     }
 
@@ -46,14 +48,13 @@ public final class CpuPublisher implements AutoCloseable {
             return;
         }
         if (!picture.allHaveLevel(HostEntry.CPU_LOAD_LEVEL)) {
-            picture.find(Kind.CPU_USE, host).ifPresent(stale -> write(Kind.CPU_USE.delete(host)));
+            reports.withdraw();
             return;
         }
         try {
             meter.measure(vm -> picture.isOn(vm, host) && canMigrate(picture, vm))
                     .flatMap(sample -> report.add(picture, sample))
-                    .ifPresent(entry -> write(
-                            new Op.Put(Kind.CPU_USE.key(host), Kind.CPU_USE.write(entry), LeaseKeeper.leaseOf(host))));
+                    .ifPresent(reports::put);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -64,15 +65,6 @@ public final class CpuPublisher implements AutoCloseable {
         return picture.find(Kind.VMS, vm)
                 .filter(entry -> entry.spec().hypervisor().driver().has(Capability.SAVE_MEMORY))
                 .isPresent();
-    }
-
-    private void write(Op op) {
-        String lease = LeaseKeeper.leaseOf(host);
-        catalog.change(
-                        "reporting CPU use",
-                        picture -> new Change<>(List.of(new Compare.LeaseAlive(lease)), List.of(op), null))
-                .toCompletableFuture()
-                .join();
     }
 
     @Override

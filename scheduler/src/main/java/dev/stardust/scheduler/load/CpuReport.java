@@ -76,8 +76,6 @@ public final class CpuReport {
     public Optional<CpuUseEntry> add(Picture picture, Sample sample) {
         int capacity = picture.hosts().get(host).cpus() * HostCpus.MILLICORES;
         double weight = -Math.expm1(-(double) sample.elapsedMs() / smoothingMs(picture));
-        Map<String, CpuUseEntry.Use> reported =
-                vms.keySet().containsAll(sample.vms().keySet()) ? Map.of() : CpuUseEntry.ofVms(picture);
         long rest = (long) capacity - sample.idle() - NODE_ALLOWANCE;
         for (Map.Entry<String, CpuUseEntry.Use> vm : sample.vms().entrySet()) {
             // Emulation and waiting can add up to more than a guest would use on an idle host.
@@ -85,7 +83,7 @@ public final class CpuReport {
                     picture.find(Kind.VMS, vm.getKey()).map(VmEntry::mostCpus).orElse(0) * HostCpus.MILLICORES;
             int used = Math.min(most, vm.getValue().used());
             Average average = vms.computeIfAbsent(
-                    vm.getKey(), name -> new Average(reported.getOrDefault(name, CpuUseEntry.Use.NONE)));
+                    vm.getKey(), name -> new Average(CpuUseEntry.ofVm(picture, name)));
             average.used += weight * (used - average.used);
             average.waiting += weight * (Math.min(most - used, vm.getValue().waiting()) - average.waiting);
             average.samplesAway = 0;

@@ -14,12 +14,7 @@ public record CpuNeed(int vcpus, int millicores) {
     static final CpuNeed NONE = new CpuNeed(0, 0);
 
     static CpuNeed of(Picture picture, VmEntry vm) {
-        String name = vm.spec().name();
-        return new CpuNeed(
-                vm.mostCpus(),
-                picture.find(Kind.PLACEMENTS, name)
-                        .map(place -> CpuUseEntry.of(picture, place.host()).wanted(name))
-                        .orElse(0));
+        return new CpuNeed(vm.mostCpus(), CpuUseEntry.ofVm(picture, vm.spec().name()).wanted());
     }
 
     CpuNeed plus(CpuNeed more) {

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.placement;
 
+import java.util.HashSet;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -45,7 +46,7 @@ public final class DrainPlan {
         QUEUED,
         /** The VM is being shut down. */
         STOPS,
-        /** The VM is starting or stopping. The decision waits until that has finished. */
+        /** The VM is starting or stopping, or waits for other VMs. The decision follows when that has finished. */
         BUSY,
         /** The VM is running and cannot move. */
         STAYS,
@@ -77,9 +78,7 @@ public final class DrainPlan {
                 .map(each -> each.id().equals(host) ? each.whenDrained() : each)
                 .toList();
         boolean late = drain.stopAtMs() != null && nowMs >= drain.stopAtMs();
-        List<String> here = picture.vms().keySet().stream()
-                .filter(vm -> picture.isOn(vm, host))
-                .toList();
+        List<String> here = List.copyOf(picture.index().vmsOn(host));
         here.forEach(vm -> settled(vm, views.get(vm), late).ifPresent(this::add));
         Set<String> settled = Set.copyOf(steps.keySet());
         for (String vm : here) {
@@ -108,6 +107,21 @@ public final class DrainPlan {
     /** Returns a step for each VM of the host. */
     public List<Step> vms() {
         return List.copyOf(steps.values());
+    }
+
+    /** Makes the moves wait that would take too many VMs of a deployment down. Internal: not part of the supported API. */
+    public DrainPlan within(Disruptions limits) {
+        Set<String> planned = new HashSet<>();
+        for (Step step : vms()) {
+            MovePlan move = moves.get(step.vm());
+            if (move != null && move.next().equals(step.vm()) && !move.restarts().isEmpty()) {
+                limits.obstacle(move.restarts(), planned).ifPresentOrElse(
+                        why -> move.vms().forEach(vm -> add(new Step(vm, Fate.BUSY, "", why))),
+                        // A stuck move is retried rarely, and must not hold up the others.
+                        () -> planned.addAll(step.fate() == Fate.STUCK ? Set.of() : move.restarts()));
+            }
+        }
+        return this;
     }
 
     /** Returns how a VM moves, if it is queued or stuck. */

@@ -1,5 +1,12 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.cluster.ring.Zones;
+import java.util.LinkedHashMap;
+import dev.stardust.vm.catalog.VmIndex;
+import org.pcollections.HashTreePSet;
+import org.pcollections.HashTreePMap;
+import org.pcollections.PSet;
+import org.pcollections.PMap;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -52,8 +59,17 @@ public record HostView(
         HostCpus cpus) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
-        groups = Map.copyOf(groups);
-        volumes = Set.copyOf(volumes);
+        groups = persistent(groups);
+        volumes = persistent(volumes);
+    }
+
+    /** Persistent collections need no copy, whose time would grow with the host's VMs. */
+    private static PMap<String, Integer> persistent(Map<String, Integer> map) {
+        return map instanceof PMap<String, Integer> same ? same : HashTreePMap.from(map);
+    }
+
+    private static PSet<String> persistent(Set<String> set) {
+        return set instanceof PSet<String> same ? same : HashTreePSet.from(set);
     }
 
     /** Creates a view of a host whose CPUs are unknown. */
@@ -133,51 +149,27 @@ public record HostView(
 
     /** All hosts of the cluster. */
     public static List<HostView> of(Picture picture) {
-        Map<String, Integer> used = new HashMap<>();
-        Map<String, Integer> count = new HashMap<>();
-        Map<String, CpuNeed> cpus = new HashMap<>();
-        Map<String, CpuUseEntry.Use> loads = CpuUseEntry.ofVms(picture);
-        boolean limitsCpus = ClusterSetting.CPU_RATIO.isOn(picture);
-        Map<String, Map<String, Integer>> groups = new HashMap<>();
-        Map<String, Set<String>> volumes = new HashMap<>();
-        picture.volumes().forEach((name, volume) -> volumes.computeIfAbsent(volume.host(), host -> new HashSet<>())
-                .add(name));
-        picture.placements().forEach((vm, placement) -> {
-            VmEntry entry = picture.vms().get(vm);
-            if (entry == null) {
-                return;
-            }
-            String host = placement.host();
-            used.merge(host, Overcommit.placedMib(picture, entry, host), Integer::sum);
-            CpuNeed need = new CpuNeed(
-                    limitsCpus ? picture.reservedCpus(entry) : 0,
-                    loads.getOrDefault(vm, CpuUseEntry.Use.NONE).wanted());
-            cpus.merge(host, need, CpuNeed::plus);
-            picture.goingTo(vm).filter(to -> !to.equals(host)).ifPresent(to -> {
-                used.merge(to, Overcommit.needMib(picture, entry, to), Integer::sum);
-                cpus.merge(to, need, CpuNeed::plus);
-                join(groups, to, entry.group());
-            });
-            count.merge(host, 1, Integer::sum);
-            join(groups, host, entry.group());
-        });
-        List<HostView> views = new ArrayList<>();
-        picture.hosts()
-                .forEach((id, host) -> views.add(new HostView(
-                        id,
-                        host.name(),
-                        picture.stateOf(id),
-                        host.memoryMib(),
-                        used.getOrDefault(id, 0) + Overcommit.hostMib(picture, id),
-                        count.getOrDefault(id, 0),
-                        host.hypervisors().stream().map(Hypervisor::label).toList(),
-                        groups.getOrDefault(id, Map.of()),
-                        volumes.getOrDefault(id, Set.of()),
-                        picture.all(Kind.DRAINS).containsKey(id),
-                        picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()),
-                        picture.full().contains(id),
-                        HostCpus.of(picture, id, cpus.getOrDefault(id, CpuNeed.NONE)))));
-        return views;
+        VmIndex index = picture.index();
+        Map<String, HostView> views = new LinkedHashMap<>();
+        picture.hosts().forEach((id, host) -> views.put(id, new HostView(
+                id,
+                host.name(),
+                picture.stateOf(id),
+                host.memoryMib(),
+                Overcommit.usedMib(picture, id),
+                index.countOn(id),
+                host.hypervisors().stream().map(Hypervisor::label).toList(),
+                index.groupsOn(id),
+                index.volumesOn(id),
+                picture.all(Kind.DRAINS).containsKey(id),
+                picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()),
+                picture.full().contains(id),
+                HostCpus.of(picture, id, new CpuNeed(index.reservedCpus(id), index.wantedMillicores(id))))));
+        for (String vm : index.moving()) {
+            picture.goingTo(vm).filter(to -> !picture.isOn(vm, to)).ifPresent(to -> views.computeIfPresent(
+                    to, (id, view) -> view.changed(Demand.of(picture, picture.vms().get(vm), ""), 1, 0)));
+        }
+        return new ArrayList<>(views.values());
     }
 
     /** Returns the host with this id. Fails with NOT_FOUND. Internal: not part of the supported API. */
@@ -188,10 +180,9 @@ public record HostView(
                 .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "host " + id + " no longer exists"));
     }
 
-    private static void join(Map<String, Map<String, Integer>> groups, String host, String group) {
-        if (!group.isEmpty()) {
-            groups.computeIfAbsent(host, none -> new HashMap<>()).merge(group, 1, Integer::sum);
-        }
+    /** Returns a text that is equal for the hosts of one zone. */
+    String zone() {
+        return Zones.keyOf(id, labels.get(Zones.LABEL));
     }
 
     /** Returns the fraction of its memory that is reserved. */
@@ -269,31 +260,28 @@ public record HostView(
 
     /** Returns this host with the VM added. */
     HostView with(Demand demand) {
-        return changed(demand, 1);
+        return changed(demand, 1, 1);
     }
 
     /** Returns this host with the VM removed. */
     HostView without(Demand demand) {
-        return changed(demand, -1);
+        return changed(demand, -1, -1);
     }
 
-    private HostView changed(Demand demand, int by) {
-        Map<String, Integer> more = demand.group().isEmpty() ? groups : new HashMap<>(groups);
-        if (!demand.group().isEmpty()) {
-            more.merge(demand.group(), by, Integer::sum);
-        }
-        Set<String> moreVolumes = new HashSet<>(volumes);
-        moreVolumes.addAll(demand.volumes());
+    /** @param placed the change in the number of VMs, which does not count a VM that is still on its way */
+    private HostView changed(Demand demand, int by, int placed) {
+        Map<String, Integer> more =
+                demand.group().isEmpty() ? groups : persistent(groups).plus(demand.group(), members(demand.group()) + by);
         return new HostView(
                 id,
                 name,
                 state,
                 memoryMib,
                 usedMib + by * demand.mibOn().applyAsInt(id),
-                vms + by,
+                vms + placed,
                 hypervisors,
                 more,
-                moreVolumes,
+                persistent(volumes).plusAll(demand.volumes()),
                 drained,
                 labels,
                 diskFull,

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.vm.catalog.VmIndex;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -30,27 +31,25 @@ public final class ImageHosts {
 
     /** Returns the bonuses for {@link Demand#liking}. Small images get none, because they transfer quickly. */
     public Map<String, Double> of(VmEntry vm) {
-        return known.computeIfAbsent(image(vm), this::holders);
+        return known.computeIfAbsent(VmIndex.imageOf(vm), this::holders);
     }
 
-    private static String image(VmEntry vm) {
-        return vm.spec().disks().isEmpty() ? "" : vm.spec().disks().get(0).origin();
+    /** Returns the size of the image with that manifest; 0 if it has been removed. */
+    long sizeBytes(String manifest) {
+        return image(manifest).map(ImageEntry::sizeBytes).orElse(0L);
+    }
+
+    private Optional<ImageEntry> image(String manifest) {
+        return picture.all(Kind.IMAGES).values().stream()
+                .filter(image -> image.manifest().equals(manifest))
+                .findFirst();
     }
 
     private Map<String, Double> holders(String manifest) {
-        long bytes = picture.all(Kind.IMAGES).values().stream()
-                .filter(image -> image.manifest().equals(manifest))
-                .mapToLong(ImageEntry::sizeBytes)
-                .findFirst()
-                .orElse(0);
+        long bytes = sizeBytes(manifest);
         return bytes < LEAST_BYTES
                 ? Map.of()
-                : picture.placements().entrySet().stream()
-                        .filter(placed -> picture.find(Kind.VMS, placed.getKey())
-                                .map(ImageHosts::image)
-                                .equals(Optional.of(manifest)))
-                        .map(placed -> placed.getValue().host())
-                        .distinct()
+                : picture.index().hostsWith(manifest).stream()
                         .limit(MOST_HOSTS)
                         .collect(Collectors.toMap(
                                 host -> host, host -> Math.min(MOST, SHARE_PER_GIB * bytes / LEAST_BYTES)));

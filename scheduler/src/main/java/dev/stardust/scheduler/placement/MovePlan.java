@@ -269,6 +269,11 @@ public record MovePlan(
         return together(hosts, vms.stream().map(vm -> demandToBoot(picture, vm)).toList());
     }
 
+    /** Returns one demand for running VMs that may leave their host together. They count in no spread group. */
+    public static Demand leavingTogether(List<HostView> hosts, List<Demand> each) {
+        return each.size() == 1 ? each.get(0) : together(hosts, each, "");
+    }
+
     private static Demand demandToBoot(Picture picture, String vm) {
         VmEntry entry = picture.vms().get(vm);
         return Demand.of(picture, entry, entry.spec().needs());
@@ -276,10 +281,11 @@ public record MovePlan(
 
     /** The preferences are those of the first. */
     private static Demand together(List<HostView> hosts, List<Demand> each) {
+        return each.size() == 1 ? each.get(0) : together(hosts, each, each.get(0).group());
+    }
+
+    private static Demand together(List<HostView> hosts, List<Demand> each, String group) {
         Demand first = each.get(0);
-        if (each.size() == 1) {
-            return first;
-        }
         Map<String, HostView> byId = hosts.stream().collect(Collectors.toMap(HostView::id, host -> host));
         return new Demand(
                 first.vm(),
@@ -288,7 +294,7 @@ public record MovePlan(
                         .sum(),
                 "",
                 first.hypervisor(),
-                first.group(),
+                group,
                 Set.of(),
                 first.rules(),
                 first.liking(),

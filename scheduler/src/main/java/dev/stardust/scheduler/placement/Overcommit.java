@@ -38,12 +38,7 @@ public final class Overcommit {
                 || !picture.hosts().containsKey(host)) {
             return false;
         }
-        long fullMib = picture.placements().entrySet().stream()
-                .filter(placed -> placed.getValue().host().equals(host))
-                .flatMap(placed -> picture.find(Kind.VMS, placed.getKey()).stream())
-                .mapToLong(vm -> picture.reservedMib(vm, host))
-                .sum();
-        return fullMib > picture.hosts().get(host).memoryMib();
+        return picture.index().reservedMib(host) > picture.hosts().get(host).memoryMib();
     }
 
     /** Returns the memory that a VM needs on a host that has not measured it. */
@@ -72,8 +67,8 @@ public final class Overcommit {
         return tooLarge ? wantedMib : wantedMib - needMib(picture, before, host);
     }
 
-    /** Returns the memory that a VM books on its own host, apart from {@link #hostMib}. */
-    static int placedMib(Picture picture, VmEntry vm, String host) {
+    /** Returns the memory that a VM books on its own host, apart from the host's measured use. */
+    private static int placedMib(Picture picture, VmEntry vm, String host) {
         return use(picture, host)
                 .map(use -> picture.revisionOf(Kind.PLACEMENTS, vm.spec().name()) > use.revision()
                         ? needMib(picture, vm, host)
@@ -94,12 +89,16 @@ public final class Overcommit {
                         .orElseGet(() -> needMib(picture, vm, host));
     }
 
-    /** Returns a host's measured use and its reserve; 0 without overcommit. */
-    static int hostMib(Picture picture, String host) {
-        return appliesTo(picture, host)
-                ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100)
-                        + use(picture, host).map(MemoryUseEntry::usedMib).orElse(0)
-                : 0;
+    /** Returns the memory that is booked on a host, apart from VMs that are on their way to it. */
+    static int usedMib(Picture picture, String host) {
+        int reserveMib = appliesTo(picture, host) ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100) : 0;
+        return reserveMib
+                + use(picture, host)
+                        .map(use -> use.usedMib()
+                                + picture.index().placedAfter(host, use.revision()).stream()
+                                        .mapToInt(vm -> needMib(picture, picture.vms().get(vm), host))
+                                        .sum())
+                        .orElseGet(() -> picture.index().reservedMib(host));
     }
 
     private static Optional<MemoryUseEntry> use(Picture picture, String host) {

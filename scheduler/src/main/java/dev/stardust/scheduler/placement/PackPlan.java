@@ -21,9 +21,11 @@ final class PackPlan {
 
     private final Map<String, HostView> hosts;
     private final Map<String, List<RebalancePlan.Candidate>> byHost;
+    private ZoneCounts zones;
 
     /** @param hosts the open hosts, by id */
-    PackPlan(Map<String, HostView> hosts, List<RebalancePlan.Candidate> candidates) {
+    PackPlan(Map<String, HostView> hosts, ZoneCounts zones, List<RebalancePlan.Candidate> candidates) {
+this.zones = zones;
         this.hosts = new HashMap<>(hosts);
         byHost = candidates.stream().collect(Collectors.groupingBy(RebalancePlan.Candidate::host));
     }
@@ -38,7 +40,7 @@ final class PackPlan {
             HostView source = used.get(i);
             List<RebalancePlan.Candidate> vms = byHost.getOrDefault(source.id(), List.of());
             List<RebalancePlan.Step> steps =
-                    vms.size() == source.vms() ? empty(source, vms, used.subList(i + 1, used.size())) : List.of();
+                    vms.stream().mapToInt(RebalancePlan.Candidate::size).sum() == source.vms() ? empty(source, vms, used.subList(i + 1, used.size())) : List.of();
             if (!steps.isEmpty()) {
                 return steps;
             }
@@ -52,12 +54,14 @@ final class PackPlan {
         targets.addAll(fuller);
         List<RebalancePlan.Step> steps = new ArrayList<>();
         HostView left = source;
+ZoneCounts after = zones;
         for (RebalancePlan.Candidate vm : vms.stream()
                 .sorted(Comparator.comparing(RebalancePlan.Candidate::demand, Demand.placementOrder(source.id())))
                 .toList()) {
             HostView from = left;
+ZoneCounts before = after;
             Optional<HostView> target = targets.stream()
-                    .filter(to -> RebalancePlan.mayMoveForLoad(vm, from, to, false))
+                    .filter(to -> RebalancePlan.mayMoveForLoad(vm, from, to, before, false))
                     .findFirst();
             if (target.isEmpty()) {
                 return List.of();
@@ -65,12 +69,14 @@ final class PackPlan {
             HostView to = target.get();
             String figures = RebalancePlan.figures("reserved memory", HostView::load, vm, from, to);
             steps.add(new RebalancePlan.Step(
-                    vm.demand().vm(), from.id(), to.id(), vm.bytes(), from.name() + " is being emptied: " + figures));
+                    vm.demand().vm(), from.id(), to.id(), vm.bytesTo(to), from.name() + " is being emptied: " + figures));
             left = from.without(vm.demand());
+after = before.moved(vm.demand().group(), from, to);
             targets.remove(to);
             targets.add(to.with(vm.demand()));
         }
-        hosts.remove(source.id());
+        zones = after;
+hosts.remove(source.id());
         targets.forEach(host -> hosts.put(host.id(), host));
         return steps;
     }

@@ -23,17 +23,19 @@ public final class Placer {
 
     private final Map<String, HostView> byId = new HashMap<>();
     private final Map<String, String> idOfName = new HashMap<>();
-    private final Map<String, String> hostOfVolume = new HashMap<>();
+    private final Map<String, Optional<String>> hostOfVolume = new HashMap<>();
     private final Map<String, String> hostOfVm = new HashMap<>();
     private final NavigableSet<HostView> open = new TreeSet<>(Comparator.comparingDouble(HostView::load)
             .thenComparingInt(HostView::vms)
             .thenComparing(HostView::id));
 
+    private ZoneCounts zones;
+
     public Placer(List<HostView> hosts) {
+zones = ZoneCounts.of(hosts);
         for (HostView host : hosts) {
             byId.put(host.id(), host);
             idOfName.put(host.name(), host.id());
-            host.volumes().forEach(volume -> hostOfVolume.put(volume, host.id()));
             if (host.closed().isEmpty()) {
                 open.add(host);
             }
@@ -57,7 +59,8 @@ public final class Placer {
         String beside = hostOfVm.get(asked.rules().with());
         Demand demand = beside == null ? asked : asked.liking(Map.of(beside, Demand.BESIDE));
         HostView best = fitting(demand).stream()
-                .min(Comparator.<HostView>comparingInt(host -> host.members(demand.group()))
+                .min(Comparator.<HostView>comparingInt(host -> zones.beside(host, demand.group()))
+.thenComparingInt(host -> host.members(demand.group()))
                         .thenComparingInt(host -> host.lacks(demand.rules().prefer()))
                         .thenComparingDouble(host -> -freeShareAfter(host, demand))
                         .thenComparingInt(HostView::vms)
@@ -72,7 +75,8 @@ public final class Placer {
         open.remove(best);
         open.add(after);
         byId.put(after.id(), after);
-        demand.volumes().forEach(volume -> hostOfVolume.put(volume, after.id()));
+        demand.volumes().forEach(volume -> hostOfVolume.put(volume, Optional.of(after.id())));
+zones = zones.with(demand.group(), after);
         hostOfVm.put(demand.vm(), after.id());
         return new Decision.Placed(asked, best.id());
     }
@@ -80,8 +84,7 @@ public final class Placer {
     private List<HostView> fitting(Demand demand) {
         String only = demand.host().isEmpty()
                 ? demand.volumes().stream()
-                        .map(hostOfVolume::get)
-                        .filter(Objects::nonNull)
+                        .flatMap(volume -> hostOf(volume).stream())
                         .findFirst()
                         .orElse(null)
                 : idOfName.getOrDefault(demand.host(), "");
@@ -97,17 +100,24 @@ public final class Placer {
             if (host.obstacle(demand).isEmpty()) {
                 fitting.add(host);
                 int flaws =
-                        host.members(demand.group()) + host.lacks(demand.rules().prefer());
+                        zones.beside(host, demand.group()) + host.members(demand.group()) + host.lacks(demand.rules().prefer());
                 flawless += flaws == 0 && !host.cpus().isOverloaded() ? 1 : 0;
             }
         }
         return fitting;
     }
 
+    private Optional<String> hostOf(String volume) {
+        return hostOfVolume.computeIfAbsent(volume, name -> byId.values().stream()
+                .filter(host -> host.volumes().contains(name))
+                .map(HostView::id)
+                .findFirst());
+    }
+
     /** Returns why a host cannot take the VM; empty if it can. */
     public Optional<String> obstacle(HostView host, Demand demand) {
         for (String volume : new TreeSet<>(demand.volumes())) {
-            String has = hostOfVolume.get(volume);
+            String has = hostOf(volume).orElse(null);
             if (has != null && !has.equals(host.id())) {
                 return Optional.of("does not have volume " + volume + ", which is on "
                         + byId.get(has).name());

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.placement;
 
+import java.util.function.ToLongFunction;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -14,8 +15,8 @@ import java.util.stream.Stream;
 /**
  * Chooses the migrations that improve a cluster's balance. Has no side effects.
  *
- * <p>The goals are to reduce, in order of priority: VMs on hosts that their rules forbid, pairs of VMs of one group on
- * one host, missed preferred labels, the load of hosts with overloaded CPUs, and the sum of the squared memory loads.
+ * <p>The goals are to reduce, in order of priority: VMs on hosts that their rules forbid, pairs of VMs of one group in
+ * one zone and then on one host, missed preferred labels, the load of hosts with overloaded CPUs, and the sum of the squared memory loads.
  * {@link PackPlan} can replace the last goal. Each migration improves one goal without harming a higher one, so
  * rebalancing terminates.
  */
@@ -39,8 +40,19 @@ public final class RebalancePlan {
      * A VM that may be migrated, the id of its host, and an estimate of the bytes to send.
      *
      * @param movedRecently whether only its placement rules may move it
+     * @param bytesTo by host id, the bytes to send there: fewer if the host still has the VM's data, and more if it lacks its image
+     * @param size the number of VMs that move together, because they share volumes
      */
-    public record Candidate(Demand demand, String host, long bytes, boolean movedRecently) {
+    public record Candidate(Demand demand, String host, long bytes, boolean movedRecently, ToLongFunction<String> bytesTo, int size) {
+        /** Creates a VM that costs the same on every target. */
+        public Candidate(Demand demand, String host, long bytes, boolean movedRecently) {
+            this(demand, host, bytes, movedRecently, any -> bytes, 1);
+        }
+
+        long bytesTo(HostView target) {
+            return bytesTo.applyAsLong(target.id());
+        }
+
         /** Creates a VM that may also move for load. */
         public Candidate(Demand demand, String host, long bytes) {
             this(demand, host, bytes, false);
@@ -52,13 +64,18 @@ public final class RebalancePlan {
 
     private enum Reason {
         REQUIRED,
+        ZONES,
         SPREAD,
         PREFERRED,
         CPU,
         MEMORY
     }
 
-    private record Offer(Candidate vm, HostView from, HostView to, Reason reason, double gainPerByte) {}
+    private record Offer(Candidate vm, HostView from, HostView to, Reason reason, double gain) {
+        double gainPerByte() {
+            return gain / (LEAST_BYTES + vm.bytesTo(to));
+        }
+    }
 
     private static final Comparator<Offer> BEST = Comparator.comparing(Offer::reason)
             .thenComparingInt(offer -> offer.reason().compareTo(Reason.CPU) >= 0
@@ -67,7 +84,11 @@ public final class RebalancePlan {
             .thenComparingDouble(offer -> -offer.gainPerByte())
             .thenComparing(offer -> offer.vm().demand().vm());
 
-    private RebalancePlan() {}
+    private ZoneCounts zones;
+
+    private RebalancePlan(ZoneCounts zones) {
+        this.zones = zones;
+    }
 
     /** Returns up to {@code most} migrations, best first. No VM moves twice. */
     public static List<Step> of(List<HostView> hosts, List<Candidate> candidates, int most) {
@@ -76,6 +97,15 @@ public final class RebalancePlan {
 
     /** With {@code packs}, empties lightly used hosts instead of evening out memory. Internal: not part of the supported API. */
     public static List<Step> of(List<HostView> hosts, List<Candidate> candidates, int most, boolean packs) {
+        return of(hosts, ZoneCounts.of(hosts), candidates, most, packs);
+    }
+
+    /** Plans for some of the hosts, given the zones of all. Internal: not part of the supported API. */
+    public static List<Step> of(List<HostView> hosts, ZoneCounts zones, List<Candidate> candidates, int most, boolean packs) {
+        return new RebalancePlan(zones).plan(hosts, candidates, most, packs);
+    }
+
+    private List<Step> plan(List<HostView> hosts, List<Candidate> candidates, int most, boolean packs) {
         Map<String, HostView> open = new TreeMap<>();
         hosts.stream().filter(host -> host.closed().isEmpty()).forEach(host -> open.put(host.id(), host));
         List<Candidate> left = new ArrayList<>(candidates);
@@ -100,14 +130,17 @@ public final class RebalancePlan {
             }
             Demand demand = best.vm().demand();
             steps.add(new Step(
-                    demand.vm(), best.from().id(), best.to().id(), best.vm().bytes(), why(best)));
+                    demand.vm(), best.from().id(), best.to().id(), best.vm().bytesTo(best.to()), why(best)));
+zones = zones.moved(demand.group(), best.from(), best.to());
             open.put(best.from().id(), best.from().without(demand));
             open.put(best.to().id(), best.to().with(demand));
             left.remove(best.vm());
         }
-        PackPlan pack = new PackPlan(open, left);
-        for (boolean more = packs; more && steps.size() < most; ) {
-            more = steps.addAll(pack.emptyNextHost());
+        if (packs) {
+            PackPlan pack = new PackPlan(open, zones, left);
+            for (boolean more = true; more && steps.size() < most; ) {
+                more = steps.addAll(pack.emptyNextHost());
+            }
         }
         return steps.subList(0, Math.min(most, steps.size()));
     }
@@ -117,11 +150,11 @@ public final class RebalancePlan {
         return host.cpus().isOverloaded() || (packs && host.load() <= PackPlan.LIGHT);
     }
 
-    private static Stream<Offer> offers(Candidate vm, HostView from, List<HostView> emptiestFirst) {
+    private Stream<Offer> offers(Candidate vm, HostView from, List<HostView> emptiestFirst) {
         Demand demand = vm.demand();
         boolean content =
                 from.lacks(demand.rules().require()) + from.lacks(demand.rules().prefer()) == 0
-                        && from.members(demand.group()) <= 1;
+                        && from.members(demand.group()) <= 1 && zones.beside(from, demand.group()) <= 1;
         return emptiestFirst.stream()
                 .takeWhile(to -> !content || from.load() - to.load() >= GAP)
                 .filter(to -> !to.id().equals(from.id()) && to.obstacle(demand).isEmpty())
@@ -129,7 +162,7 @@ public final class RebalancePlan {
                 .limit(content ? TARGETS : emptiestFirst.size());
     }
 
-    private static Optional<Offer> offer(Candidate vm, HostView from, HostView to) {
+    private Optional<Offer> offer(Candidate vm, HostView from, HostView to) {
         Demand demand = vm.demand();
         double gain = loadCost(from, 0)
                 + loadCost(to, 0)
@@ -138,44 +171,48 @@ public final class RebalancePlan {
         int pairs = Math.max(0, from.members(demand.group()) - 1) - to.members(demand.group());
         int labels =
                 from.lacks(demand.rules().prefer()) - to.lacks(demand.rules().prefer());
+        int zonePairs = zones.gain(demand.group(), from, to);
         Reason reason;
         if (from.lacks(demand.rules().require()) > 0) {
             reason = Reason.REQUIRED;
+        } else if (zonePairs != 0) {
+            reason = zonePairs > 0 ? Reason.ZONES : null;
         } else if (pairs != 0) {
             reason = pairs > 0 ? Reason.SPREAD : null;
         } else if (labels != 0) {
             reason = labels > 0 ? Reason.PREFERRED : null;
         } else {
-            reason = gain > 0 && from.load() - to.load() >= GAP && mayMoveForLoad(vm, from, to, false)
+            reason = gain > 0 && from.load() - to.load() >= GAP && mayMoveForLoad(vm, from, to, zones, false)
                     ? Reason.MEMORY
                     : null;
         }
         return Optional.ofNullable(reason)
-                .map(found -> new Offer(vm, from, to, found, gain / (LEAST_BYTES + vm.bytes())));
+                .map(found -> new Offer(vm, from, to, found, gain));
     }
 
-    private static Stream<Offer> cpuOffers(Candidate vm, HostView from, List<HostView> idlestFirst) {
+    private Stream<Offer> cpuOffers(Candidate vm, HostView from, List<HostView> idlestFirst) {
         CpuNeed need = vm.demand().cpus();
         double reliefSeconds = (double) need.millicores() / HostCpus.MILLICORES * LOAD_MOVE_INTERVAL.toSeconds();
         if (!from.cpus().isOverloaded()
-                || need.millicores() < HostCpus.NEGLIGIBLE
-                || reliefSeconds < CPU_SECONDS_PER_GIB * vm.bytes() / (1 << 30)) {
+                || need.millicores() < HostCpus.NEGLIGIBLE) {
             return Stream.empty();
         }
         return idlestFirst.stream()
-                .filter(to -> mayMoveForLoad(vm, from, to, true))
+                .filter(to -> reliefSeconds >= CPU_SECONDS_PER_GIB * vm.bytesTo(to) / (1 << 30))
+.filter(to -> mayMoveForLoad(vm, from, to, zones, true))
                 .limit(TARGETS)
                 .map(to -> new Offer(
-                        vm, from, to, Reason.CPU, cpuGain(from.cpus(), to.cpus(), need) / (LEAST_BYTES + vm.bytes())))
-                .filter(offer -> offer.gainPerByte() > 0);
+                        vm, from, to, Reason.CPU, cpuGain(from.cpus(), to.cpus(), need)))
+                .filter(offer -> offer.gain() > 0);
     }
 
     /** Returns whether a move harms no placement rule, and leaves the target's CPUs enough capacity. */
-    static boolean mayMoveForLoad(Candidate vm, HostView from, HostView to, boolean forCpu) {
+    static boolean mayMoveForLoad(Candidate vm, HostView from, HostView to, ZoneCounts zones, boolean forCpu) {
         Demand demand = vm.demand();
         return !vm.movedRecently()
                 && !to.id().equals(from.id())
                 && to.cpus().hasCapacity(demand.cpus(), from.cpus(), forCpu)
+                && zones.gain(demand.group(), from, to) >= 0
                 && to.members(demand.group()) <= Math.max(0, from.members(demand.group()) - 1)
                 && to.lacks(demand.rules().prefer())
                         <= from.lacks(demand.rules().prefer())
@@ -195,12 +232,13 @@ public final class RebalancePlan {
         return usedMib * usedMib / host.memoryMib();
     }
 
-    private static String why(Offer offer) {
+    private String why(Offer offer) {
         HostView from = offer.from();
         HostView to = offer.to();
         String group = offer.vm().demand().group();
         return switch (offer.reason()) {
             case REQUIRED -> from.name() + " lacks labels that the VM requires";
+            case ZONES -> "the zone of " + from.name() + " has " + zones.beside(from, group) + " VMs of " + group + ", and that of " + to.name() + " has " + zones.beside(to, group);
             case SPREAD ->
                 from.name() + " has " + from.members(group) + " VMs of " + group + ", and " + to.name() + " has "
                         + to.members(group);
@@ -222,6 +260,6 @@ public final class RebalancePlan {
                 100 * load.applyAsDouble(to),
                 100 * load.applyAsDouble(to.with(vm.demand())),
                 to.name(),
-                Math.max(1, vm.bytes() >> 20));
+                Math.max(1, vm.bytesTo(to) >> 20));
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.pressure;
 
+import java.util.concurrent.TimeUnit;
+import dev.stardust.scheduler.load.HostReports;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.registry.Change;
@@ -19,15 +21,18 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Keeps a host's {@link MemoryUseEntry} current. Without overcommit, the entry exists only during a shortage. */
+/** Keeps a host's {@link MemoryUseEntry} current. Without overcommit or a shortage, only rebalancing reads it, so it is updated rarely. */
 public final class UsePublisher implements AutoCloseable {
     private static final long POLL_MS = 1_000;
+    private static final long SLOW_POLL_NS = TimeUnit.SECONDS.toNanos(60);
 
     private final String host;
     private final Catalog catalog;
     private final HostDesk desk;
     private final MemoryMeter meter;
     private final Supplier<String> shortage;
+    private final HostReports<MemoryUseEntry> reports;
+    private long nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
     private final Lane lane = Background.shared().lane("memory-use");
 
     /** @param shortage returns why the host refuses VMs, or an empty text */
@@ -37,6 +42,7 @@ public final class UsePublisher implements AutoCloseable {
         this.desk = desk;
         this.meter = meter;
         this.shortage = shortage;
+reports = new HostReports<>(catalog, Kind.MEMORY_USE, host);
         lane.every(POLL_MS, "reporting memory use", this::poll);
     }
 
@@ -44,27 +50,22 @@ public final class UsePublisher implements AutoCloseable {
         Picture picture = catalog.now();
         Optional<MemoryUseEntry> stored = picture.find(Kind.MEMORY_USE, host);
         String why = shortage.get();
-        if (why.isEmpty() && !Overcommit.appliesTo(picture, host)) {
-            stored.ifPresent(stale -> write(Kind.MEMORY_USE.delete(host)));
-        } else if (picture.living().contains(host)) {
+        boolean placesVms = !why.isEmpty() || Overcommit.appliesTo(picture, host);
+        if (!placesVms && picture.hosts().size() == 1) {
+            reports.withdraw();
+            return;
+        }
+        boolean urgent = placesVms || stored.filter(last -> !last.shortage().isEmpty()).isPresent();
+        if (picture.living().contains(host) && (urgent || System.nanoTime() - nextSlowPollNs >= 0)) {
+            nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
             Map<String, VmView> views = desk.look(host).toCompletableFuture().join();
-            MemoryUseEntry now =
-                    UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis());
-            if (stored.isEmpty()
-                    || UseReport.differs(
-                            stored.get(), now, picture.hosts().get(host).memoryMib())) {
-                write(new Op.Put(Kind.MEMORY_USE.key(host), Kind.MEMORY_USE.write(now), LeaseKeeper.leaseOf(host)));
+            MemoryUseEntry now = UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis());
+            int hostMib = picture.hosts().get(host).memoryMib();
+            MemoryUseEntry last = stored.orElse(null);
+            if (urgent ? last == null || UseReport.differs(last, now, hostMib) : UseReport.differsInVms(last, now)) {
+                reports.put(now);
             }
         }
-    }
-
-    private void write(Op op) {
-        catalog.change(
-                        "reporting memory use",
-                        picture -> new Change<>(
-                                List.of(new Compare.LeaseAlive(LeaseKeeper.leaseOf(host))), List.of(op), null))
-                .toCompletableFuture()
-                .join();
     }
 
     @Override

@@ -25,6 +25,8 @@ final class UseReport {
     /** A change of less than one part in this many of the host's memory is not written. */
     private static final int CHANGE_DIVISOR = 100;
 
+    private static final int MIN_CHANGE_MIB = 16;
+
     private UseReport() {}
 
     /** @param nowMs milliseconds since 1970 */
@@ -37,12 +39,8 @@ final class UseReport {
             long nowMs) {
         long revision = 0;
         long bytes = sample.usedBytes();
-        for (Map.Entry<String, Placement> placed : picture.placements().entrySet()) {
-            String name = placed.getKey();
+        for (String name : picture.index().vmsOn(host)) {
             VmEntry vm = picture.vms().get(name);
-            if (vm == null || !placed.getValue().host().equals(host)) {
-                continue;
-            }
             revision = Math.max(revision, picture.revisionOf(Kind.PLACEMENTS, name));
             VmView view = views.get(name);
             VmMemory measured = sample.vms().get(name);
@@ -74,5 +72,13 @@ final class UseReport {
                 || Math.abs(stored.usedMib() - now.usedMib()) > stepMib
                 || now.largestMib().entrySet().stream()
                         .anyMatch(vm -> vm.getValue() - stored.largestMib().getOrDefault(vm.getKey(), 0) > stepMib);
+    }
+
+    /** Returns whether a VM's use has changed by a quarter. {@code stored} may be null. */
+    static boolean differsInVms(MemoryUseEntry stored, MemoryUseEntry now) {
+        return now.largestMib().entrySet().stream().anyMatch(vm -> {
+            Integer before = stored == null ? null : stored.largestMib().get(vm.getKey());
+            return before == null || Math.abs(vm.getValue() - before) > Math.max(MIN_CHANGE_MIB, before / 4);
+        });
     }
 }

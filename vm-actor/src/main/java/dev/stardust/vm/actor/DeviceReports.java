@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import java.util.Objects;
+import java.util.stream.LongStream;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
@@ -18,18 +20,35 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
     /** Name of the entry that holds the guest agent's metrics. */
     static final String GUEST = "guest";
 
+    /** The gauge with the size of the writable layers. */
+    static final String LAYERS = "layers.bytes";
+
     public DeviceReports {
         devices = List.copyOf(devices);
     }
 
-    /**
-     * Estimates how many bytes a migration would transfer: the memory that the guest has touched plus its disk writes.
-     */
+    /** Estimates how many bytes a migration would transfer: the memory that the guest has touched plus its disk writes. */
     public long ownBytes() {
-        return devices.stream()
-                .mapToLong(device -> device.metrics().gauges().getOrDefault("guest.bytes", 0L)
-                        + device.metrics().counters().getOrDefault("write.bytes", 0L))
-                .sum();
+        return memoryBytes() + diskBytes();
+    }
+
+    /** Returns the memory that the guest has touched. Internal: not part of the supported API. */
+    public long memoryBytes() {
+        return gauge("guest.bytes").sum();
+    }
+
+    /**
+     * Returns the size of the writable layers of the VM's disks and volumes. An older node reports only the bytes written.
+     * Internal: not part of the supported API.
+     */
+    public long diskBytes() {
+        return gauge(LAYERS).findFirst().orElseGet(() -> devices.stream()
+                .mapToLong(device -> device.metrics().counters().getOrDefault("write.bytes", 0L))
+                .sum());
+    }
+
+    private LongStream gauge(String name) {
+        return devices.stream().map(device -> device.metrics().gauges().get(name)).filter(Objects::nonNull).mapToLong(Long::longValue);
     }
 
     /** Returns whether the guest agent reports no open TCP connections. */

@@ -10,8 +10,15 @@ import java.util.List;
  * @param why the reason, as shown to the user
  * @param woken true if a user has woken the VM since the migration began, so that it must not return to sleep; else null
  * @param rebalancedAtMs when automatic rebalancing began the move, in milliseconds since 1970; null for other moves
+ * @param from the id of the host that the VM migrated live from, or null
+ * @param leftAtMs when that migration began, or null
  */
-public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs) {
+public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs, String from, Long leftAtMs) {
+    /** Creates the entry of a move that was no live migration. */
+    public ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs) {
+        this(epoch, why, woken, rebalancedAtMs, null, null);
+    }
+
     /** Creates the entry of a move that automatic rebalancing did not begin. */
     public ArrivalEntry(long epoch, String why, Boolean woken) {
         this(epoch, why, woken, null);
@@ -34,7 +41,7 @@ public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalance
                 picture.find(Kind.ARRIVALS, vm).stream()
                         .filter(entry -> entry.woken == null)
                         .map(entry -> Kind.ARRIVALS.put(
-                                vm, new ArrivalEntry(entry.epoch, entry.why, true, entry.rebalancedAtMs)))
+                                vm, new ArrivalEntry(entry.epoch, entry.why, true, entry.rebalancedAtMs, entry.from, entry.leftAtMs)))
                         .toList(),
                 null);
     }

@@ -1,5 +1,8 @@
 package dev.stardust.vm.catalog;
 
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -38,15 +41,13 @@ public record CpuUseEntry(int other, Map<String, Use> vms) {
         return picture.find(Kind.CPU_USE, host).orElse(NONE);
     }
 
-    /** Returns the load of all listed VMs. The report of a VM's previous host counts until its new host lists it. */
-    public static Map<String, Use> ofVms(Picture picture) {
-        Map<String, Use> all = new HashMap<>();
-        picture.all(Kind.CPU_USE)
-                .forEach((host, report) -> report.vms.forEach((vm, use) -> {
-                    if (picture.isOn(vm, host) || !all.containsKey(vm)) {
-                        all.put(vm, use);
-                    }
-                }));
-        return all;
+    /** Returns a VM's load. The report of its previous host counts until its new host lists it. */
+    public static Use ofVm(Picture picture, String vm) {
+        return Stream.of(picture.find(Kind.PLACEMENTS, vm).map(Placement::host), picture.find(Kind.ARRIVALS, vm).map(ArrivalEntry::from))
+                .flatMap(Optional::stream)
+                .map(host -> of(picture, host).vms.get(vm))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(Use.NONE);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.registry.Op;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
@@ -13,6 +14,8 @@ import java.util.Optional;
  * @param rollout the deploy that is in progress or has halted, or null
  */
 public record DeploymentStatus(int revision, RolloutEntry rollout) {
+    private static final int MAX_DELETED_STEPS = 2_000;
+
     /** Returns the status of the deployment of that name. */
     public static DeploymentStatus of(Picture picture, String deployment) {
         NavigableMap<Integer, Revision> history = Revision.all(picture, deployment);
@@ -48,8 +51,11 @@ public record DeploymentStatus(int revision, RolloutEntry rollout) {
 
     /** Returns the cluster state keys, without their prefix, of the steps of a deployment's rolling update. */
     public static List<String> stepKeys(Picture picture, String deployment) {
-        List<String> keys = new ArrayList<>(picture.all(Kind.ROLLOUT_STEPS).keySet());
-        keys.removeIf(key -> !key.startsWith(deployment + "/"));
-        return keys;
+        return picture.all(Kind.ROLLOUT_STEPS).keySet().stream().filter(key -> key.startsWith(deployment + "/")).toList();
+    }
+
+    /** Deletes as many steps as fit in a transaction beside other operations. The leader deletes the rest afterwards. */
+    public static List<Op> deleteSteps(Picture picture, String deployment) {
+        return stepKeys(picture, deployment).stream().limit(MAX_DELETED_STEPS).map(Kind.ROLLOUT_STEPS::delete).toList();
     }
 }

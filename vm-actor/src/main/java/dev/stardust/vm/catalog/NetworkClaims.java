@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import java.util.function.BiFunction;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -44,8 +45,10 @@ public final class NetworkClaims {
                 .map(Subnet::parseAddress)
                 .filter(subnet::isForVm)
                 .orElse(subnet.lastVm());
-        picture.all(Kind.ADDRESSES).keySet().forEach(vm -> NetworkMember.addressOf(picture, vm)
-                .ifPresent(taken::add));
+    }
+
+    private boolean take(int address) {
+        return !picture.index().hasAddress(address) && taken.add(address);
     }
 
     /**
@@ -157,7 +160,7 @@ public final class NetworkClaims {
         for (ResolvedSpec vm : members) {
             networks.addAll(vm.clusterInterface().orElseThrow().networks());
             if (NetworkMember.addressOf(picture, vm.name()).isEmpty()) {
-                int address = subnet.isForVm(preferred) && taken.add(preferred) ? preferred : nextFree();
+                int address = subnet.isForVm(preferred) && take(preferred) ? preferred : nextFree();
                 ops.add(Kind.ADDRESSES.put(vm.name(), new AddressEntry(Subnet.text(address), vm.id())));
                 picture.find(Kind.SERVING, vm.name()).ifPresent(stale -> ops.add(Kind.SERVING.delete(vm.name())));
             }
@@ -171,7 +174,7 @@ public final class NetworkClaims {
     private int nextFree() {
         for (int left = subnet.lastVm() - subnet.firstVm(); left >= 0; left--) {
             last = last == subnet.lastVm() ? subnet.firstVm() : last + 1;
-            if (taken.add(last)) {
+            if (take(last)) {
                 return last;
             }
         }
@@ -197,23 +200,20 @@ public final class NetworkClaims {
      */
     private static void requireFreePorts(Picture picture, List<VmEntry> vms) {
         Set<String> own = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
-        Map<String, VmEntry> onCluster = new HashMap<>();
-        Map<String, VmEntry> onNat = new HashMap<>();
-        // A rolling update has yet to write some entries, and may roll back to others.
-        Stream.concat(
-                        picture.vms().values().stream(),
-                        picture.all(Kind.ROLLOUT_STEPS).values().stream().map(RolloutEntry.Step::other))
-                .filter(other -> other != null && !own.contains(other.spec().name()))
-                .forEach(other -> {
-                    clusterPorts(other).forEach(port -> onCluster.putIfAbsent(port, other));
-                    natPorts(other).forEach(port -> onNat.putIfAbsent(port, other));
-                });
+        Map<String, Optional<VmEntry>> known = new HashMap<>();
+        BiFunction<String, Boolean, VmEntry> holderOf = (port, onCluster) -> known.computeIfAbsent(
+                        port + onCluster,
+                        key -> picture.index().publishersOf(port, onCluster).stream()
+                                .filter(other -> !own.contains(other))
+                                .findFirst()
+                                .map(picture.vms()::get))
+                .orElse(null);
         for (VmEntry vm : vms) {
             for (String port : clusterPorts(vm)) {
-                VmEntry holder = onCluster.get(port);
-                refuseIfTaken(vm, port, holder == null || isSameOwner(vm, holder) ? onNat.get(port) : holder);
+                VmEntry holder = holderOf.apply(port, true);
+                refuseIfTaken(vm, port, holder == null || isSameOwner(vm, holder) ? holderOf.apply(port, false) : holder);
             }
-            natPorts(vm).forEach(port -> refuseIfTaken(vm, port, onCluster.get(port)));
+            natPorts(vm).forEach(port -> refuseIfTaken(vm, port, holderOf.apply(port, true)));
         }
     }
 
@@ -240,13 +240,13 @@ public final class NetworkClaims {
                 : one.deployment().equals(other.deployment());
     }
 
-    private static List<String> clusterPorts(VmEntry vm) {
+    static List<String> clusterPorts(VmEntry vm) {
         return vm.spec().clusterInterface().map(ClusterInterface::ports).orElse(List.of()).stream()
                 .map(PublishedPort::key)
                 .toList();
     }
 
-    private static List<String> natPorts(VmEntry vm) {
+    static List<String> natPorts(VmEntry vm) {
         return vm.spec().hostPorts().stream().map(PublishedPort::key).toList();
     }
 

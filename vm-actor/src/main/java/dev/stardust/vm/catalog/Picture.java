@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import java.util.ArrayList;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Compare;
@@ -24,18 +26,21 @@ import org.pcollections.TreePMap;
 public final class Picture {
     /** The view of an empty cluster. */
     public static final Picture EMPTY =
-            new Picture(0, HashTreePMap.empty(), HashTreePMap.empty(), HashTreePMap.empty());
+            new Picture(0, HashTreePMap.empty(), HashTreePMap.empty(), HashTreePMap.empty(), VmIndex.EMPTY);
 
     private final long revision;
     private final HashPMap<Kind<?>, TreePMap<String, Object>> values;
     private final HashPMap<String, Long> revisions;
     private final HashPMap<String, String> unreadable;
+    private final VmIndex index;
 
     private Picture(
             long revision,
             HashPMap<Kind<?>, TreePMap<String, Object>> values,
             HashPMap<String, Long> revisions,
-            HashPMap<String, String> unreadable) {
+            HashPMap<String, String> unreadable,
+ VmIndex index) {
+this.index = index;
         this.revision = revision;
         this.values = values;
         this.revisions = revisions;
@@ -45,32 +50,69 @@ public final class Picture {
     /** Parses the whole cluster state. */
     public static Picture of(RegistryState state) {
         Picture picture = EMPTY;
-        for (Entry entry : state.under("")) {
+        List<Entry> entries = state.under("");
+        for (Entry entry : entries) {
             picture = picture.written(entry, state.revision());
         }
-        return new Picture(state.revision(), picture.values, picture.revisions, picture.unreadable);
+        return new Picture(state.revision(), picture.values, picture.revisions, picture.unreadable, picture.index)
+                .indexedAfter(EMPTY, entries.stream().map(Entry::key).toList());
+    }
+
+    private Picture indexedAfter(Picture before, List<String> keys) {
+        VmIndex next = before.index.updated(before.readable(), readable(), keys);
+        return new Picture(revision, values, revisions, unreadable, next);
+    }
+
+    /** Returns a view in which the entries that cannot be parsed are absent. */
+    private Picture readable() {
+        return unreadable.isEmpty() ? this : new Picture(revision, values, revisions, HashTreePMap.empty(), index);
+    }
+
+    /** Fails like {@link #all} if an entry that it covers cannot be parsed. Internal: not part of the supported API. */
+    public VmIndex index() {
+        if (!unreadable.isEmpty()) {
+            Stream.concat(VmIndex.OF_VMS.stream(), Stream.of(Kind.HOSTS, Kind.VOLUMES, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS)).forEach(this::all);
+        }
+        return index;
+    }
+
+    /** Returns the view that these writes and deletions would produce. Internal: not part of the supported API. */
+    public Picture with(List<Op> ops) {
+        long next = revision + 1;
+        List<WatchEvent> events = new ArrayList<>();
+        for (Op op : ops) {
+            if (op instanceof Op.Put put) {
+                events.add(new WatchEvent.Written(new Entry(put.key(), put.value(), next, next, put.lease()), next));
+            } else if (op instanceof Op.Delete delete) {
+                events.add(new WatchEvent.Deleted(delete.key(), next));
+            }
+        }
+        return after(events);
     }
 
     /** Returns the view after these events. Events that it already includes are harmless. */
     Picture after(List<WatchEvent> events) {
         Picture next = this;
+        List<String> keys = new ArrayList<>();
         for (WatchEvent event : events) {
             if (event.revision() < revision) {
                 continue;
             }
             if (event instanceof WatchEvent.Written written) {
                 next = next.written(written.entry(), event.revision());
+keys.add(written.entry().key());
             } else if (event instanceof WatchEvent.Deleted deleted) {
                 next = next.without(deleted.key(), event.revision());
+keys.add(deleted.key());
             }
         }
-        return next;
+        return keys.isEmpty() ? this : next.indexedAfter(this, keys);
     }
 
     private Picture written(Entry entry, long at) {
         Kind<?> kind = Kind.of(entry.key()).orElse(null);
         if (kind == null) {
-            return new Picture(at, values, revisions.plus(entry.key(), entry.modRevision()), unreadable);
+            return new Picture(at, values, revisions.plus(entry.key(), entry.modRevision()), unreadable, index);
         }
         try {
             TreePMap<String, Object> table = table(kind).plus(kind.name(entry.key()), kind.read(entry.value()));
@@ -78,14 +120,14 @@ public final class Picture {
                     at,
                     values.plus(kind, table),
                     revisions.plus(entry.key(), entry.modRevision()),
-                    unreadable.minus(entry.key()));
+                    unreadable.minus(entry.key()), index);
         } catch (IllegalArgumentException e) {
             Picture old = without(entry.key(), at);
             return new Picture(
                     at,
                     old.values,
                     old.revisions.plus(entry.key(), entry.modRevision()),
-                    unreadable.plus(entry.key(), String.valueOf(e.getMessage())));
+                    unreadable.plus(entry.key(), String.valueOf(e.getMessage())), index);
         }
     }
 
@@ -93,7 +135,7 @@ public final class Picture {
         HashPMap<Kind<?>, TreePMap<String, Object>> left = Kind.of(key)
                 .map(kind -> values.plus(kind, table(kind).minus(kind.name(key))))
                 .orElse(values);
-        return new Picture(at, left, revisions.minus(key), unreadable.minus(key));
+        return new Picture(at, left, revisions.minus(key), unreadable.minus(key), index);
     }
 
     private TreePMap<String, Object> table(Kind<?> kind) {
@@ -404,12 +446,7 @@ public final class Picture {
 
     /** Returns the VMs that mount a volume, running or not. */
     public List<String> usersOf(String volume) {
-        return vms().entrySet().stream()
-                .filter(vm -> reservedBy(vm.getValue())
-                        .flatMap(spec -> spec.extras().volumes().stream())
-                        .anyMatch(has -> has.name().equals(volume)))
-                .map(Map.Entry::getKey)
-                .toList();
+        return List.copyOf(index().usersOf(volume));
     }
 
     /** Returns the id of a VM; null if there is no such VM or it has no id. */

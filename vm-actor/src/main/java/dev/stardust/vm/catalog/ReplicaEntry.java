@@ -23,6 +23,9 @@ import java.util.function.UnaryOperator;
  * @param batches the number of those batches
  */
 public record ReplicaEntry(String holder, String base, String head, String since, long bytes, int batches) {
+    /** Starts the name of the replica of a VM's own disk. No volume has such a name. Internal: not part of the supported API. */
+    public static final String OF_DISKS = "@";
+
     /** Creates a replica without batches. */
     public static ReplicaEntry of(String holder, String base) {
         return new ReplicaEntry(holder, base, null, null, 0, 0);

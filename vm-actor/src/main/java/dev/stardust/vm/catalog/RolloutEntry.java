@@ -8,12 +8,13 @@ import dev.stardust.vm.spec.Update;
  *
  * @param id the id by which clients follow it
  * @param update its rolling update, or null if all VMs change at once
- * @param changes the change of each VM, as compressed JSON
+ * @param changes the change of each VM, as compressed JSON; null for a large deploy, whose steps hold the changes
  * @param previous the deployment's last revision before it, or 0
  * @param revision the revision that it deploys; equal to {@code previous} if the file is unchanged
  * @param previousSize the earlier value of {@code deployments/DEPLOYMENT}, or null
  * @param note how it came about, for the history
  * @param failure why it rolls back or has halted, or null
+ * @param unwritten true until a large deploy has written the entries of its new and changed VMs; else null
  */
 public record RolloutEntry(
         String id,
@@ -24,7 +25,18 @@ public record RolloutEntry(
         int revision,
         String previousSize,
         String note,
-        String failure) {
+        String failure,
+        Boolean unwritten) {
+    /** Creates the entry of a deploy that was written in one transaction. */
+    public RolloutEntry(String id, State state, Update update, byte[] changes, int previous, int revision, String previousSize, String note, String failure) {
+        this(id, state, update, changes, previous, revision, previousSize, note, failure, null);
+    }
+
+    /** Returns the entry of a large deploy. */
+    public RolloutEntry large(boolean written) {
+        return new RolloutEntry(id, state, update, null, previous, revision, previousSize, note, failure, written ? null : true);
+    }
+
     /** The state of a rollout. */
     public enum State {
         UPDATING("updating"),
@@ -44,11 +56,16 @@ public record RolloutEntry(
     }
 
     /**
-     * The value of {@code rollout-steps/DEPLOYMENT/VM}: one VM of a rolling update.
+     * The value of {@code rollout-steps/DEPLOYMENT/VM}: one VM of a rolling update or of a large deploy.
      *
-     * @param other the VM's next entry while the step is waiting, and its earlier entry afterwards
+     * @param other the VM's next entry while the step is waiting, and its earlier entry afterwards; null if neither is needed
+     * @param change in a large deploy, the VM's position and change, as JSON; else null
      */
-    public record Step(Stage stage, VmEntry other) {}
+    public record Step(Stage stage, VmEntry other, String change) {
+        public Step(Stage stage, VmEntry other) {
+            this(stage, other, null);
+        }
+    }
 
     /** The state of a step. */
     public enum Stage {

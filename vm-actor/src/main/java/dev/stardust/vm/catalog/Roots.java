@@ -1,5 +1,8 @@
 package dev.stardust.vm.catalog;
 
+import java.util.LinkedHashSet;
+import java.util.Optional;
+import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
@@ -68,8 +71,14 @@ public final class Roots {
             Kind.SERVING,
             Kind.SETTINGS);
 
-    /** The owner of each root. The key is a type letter followed by the hex id. */
-    private final Map<String, String> needed = new TreeMap<>();
+    /** Receives one root, and the names under which it was added. Internal: not part of the supported API. */
+    @FunctionalInterface
+    public interface Visitor {
+        void visit(String root, Set<String> owners, Root chunks) throws IOException;
+    }
+
+    /** The owners of each root. The key is a type letter followed by the hex id. */
+    private final Map<String, Set<String>> needed = new TreeMap<>();
 
     private final Map<ReplicaEntry, String> copies = new HashMap<>();
 
@@ -106,7 +115,7 @@ public final class Roots {
         } else if (value instanceof ResizeEntry resize) {
             add(resize.wanted(), Kind.VMS, who);
         } else if (value instanceof RolloutEntry.Step step) {
-            add(step.other(), Kind.VMS, who);
+            Optional.ofNullable(step.other()).ifPresent(other -> add(other, Kind.VMS, who));
         } else if (value instanceof SnapshotEntry snapshot) {
             add(snapshot.stored(), who);
         } else if (value instanceof BaseEntry base) {
@@ -178,14 +187,14 @@ public final class Roots {
 
     private void put(String kind, String id, String who) {
         if (id != null && !ChunkId.ofHex(id).isZero()) {
-            needed.putIfAbsent(kind + id, who);
+            needed.computeIfAbsent(kind + id, root -> new LinkedHashSet<>()).add(who);
         }
     }
 
     /** Returns an independent copy. */
     public Roots copy() {
         Roots copy = new Roots();
-        copy.needed.putAll(needed);
+        needed.forEach((root, owners) -> copy.needed.put(root, new LinkedHashSet<>(owners)));
         copy.copies.putAll(copies);
         return copy;
     }
@@ -214,32 +223,44 @@ public final class Roots {
 
     /** Adds a root that another host reported. */
     public void addTold(String root) {
-        put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), "a VM or volume on a host");
+        addTold(root, "a VM or volume on a host");
+    }
+
+    /** Adds a root that another host reported with its owner. Internal: not part of the supported API. */
+    public void addTold(String root, String who) {
+        put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), who);
     }
 
     /** Passes every reachable chunk to {@code keep}, possibly more than once. */
     public void forEach(ChunkSource pieces, Consumer<ChunkId> keep) throws IOException {
-        String who = "";
-        try {
-            for (Map.Entry<String, String> root : needed.entrySet()) {
-                who = root.getValue();
-                ChunkId id = ChunkId.ofHex(root.getKey().substring(1));
-                if (root.getKey().startsWith(CHUNK)) {
-                    keep.accept(id);
-                } else {
-                    ManifestStore.forEach(id, pieces, keep);
-                }
+        forEachRoot((root, owners, chunks) -> {
+            try {
+                chunks.forEach(pieces, keep);
+            } catch (IOException e) {
+                throw new IOException(
+                        "cannot list the chunks of " + owners.iterator().next() + "; if its data is lost, remove it: " + e.getMessage(), e);
             }
-            for (Map.Entry<ReplicaEntry, String> copy : copies.entrySet()) {
-                who = copy.getValue();
+        });
+    }
+
+    /** Visits each root, in the form of {@link #told} unless it is a replica. Internal: not part of the supported API. */
+    public void forEachRoot(Visitor visitor) throws IOException {
+        for (Map.Entry<String, Set<String>> root : needed.entrySet()) {
+            ChunkId id = ChunkId.ofHex(root.getKey().substring(1));
+            visitor.visit(
+                    root.getKey(),
+                    root.getValue(),
+                    root.getKey().startsWith(CHUNK)
+                            ? (pieces, keep) -> keep.accept(id)
+                            : (pieces, keep) -> ManifestStore.forEach(id, pieces, keep));
+        }
+        for (Map.Entry<ReplicaEntry, String> copy : copies.entrySet()) {
+            visitor.visit(copy.getValue(), Set.of(copy.getValue()), (pieces, keep) -> {
                 for (Map.Entry<ChunkId, WriteBatch> batch : copy.getKey().chain(pieces)) {
                     keep.accept(batch.getKey());
                     batch.getValue().chunks().forEach(keep);
                 }
-            }
-        } catch (IOException e) {
-            throw new IOException(
-                    "cannot list the chunks of " + who + "; if its data is lost, remove it: " + e.getMessage(), e);
+            });
         }
     }
 }

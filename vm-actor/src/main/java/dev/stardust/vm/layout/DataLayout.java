@@ -72,6 +72,11 @@ public final class DataLayout {
         return data.resolve("lock");
     }
 
+    /** The progress of the checks of this host's chunks. */
+    public static Path check(Path data) {
+        return data.resolve("check.json");
+    }
+
     /** The events of this host. */
     public static Path events(Path data) {
         return data.resolve("events.log");

@@ -1,0 +1,47 @@
+package dev.stardust.ops.cli;
+
+import java.io.PrintWriter;
+import dev.stardust.ops.resource.Upkeep;
+
+import picocli.CommandLine.Command;
+
+@Command(
+        name = "check",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Verify and repair the stored data on all hosts.",
+            "Reads every chunk, restores damaged and missing copies from other hosts or the bucket, and removes surplus copies."
+                    + " Lists the images, snapshots, volumes and VMs that have lost data. Exits with 1 if data is lost or a host could not be checked."
+        },
+        footer = "stardust cluster check")
+final class ClusterCheckCommand extends ResultCommand<Upkeep.Check> {
+    @Override
+    Upkeep.Check fetch(ApiClient client) {
+        return Jobs.result(client, Upkeep.CHECK, null, "");
+    }
+
+    @Override
+    void show(PrintWriter out, Upkeep.Check check) {
+        TextTable table = new TextTable("HOST", "READ", "DAMAGED", "RESTORED", "SURPLUS REMOVED");
+        check.hosts().forEach(host -> table.row(
+                host.host(), Units.bytes(host.readBytes()), Long.toString(host.damaged()), Long.toString(host.restored()), Units.bytes(host.surplusBytes())));
+        table.print(out);
+        check.hosts().stream()
+                .filter(host -> !host.problem().isEmpty())
+                .forEach(host -> out.println(Printable.of(host.host() + " was not fully checked: " + host.problem())));
+        if (!check.lost().isEmpty()) {
+            out.println("lost chunks: " + check.hosts().stream().mapToLong(Upkeep.HostCheck::lostChunks).sum());
+            check.lost().forEach(object -> out.println(Printable.of("incomplete: " + object)));
+            out.println("affected VMs: " + (check.affectedVms().isEmpty() ? "none" : String.join(", ", check.affectedVms())));
+            out.println("No live host and no bucket has these chunks. Start the hosts that are down. Otherwise import the same"
+                    + " images again, restore a backup, or remove these objects.");
+        } else if (isSound(check)) {
+            out.println("all images, snapshots, volumes and VMs have all their chunks and copies");
+        }
+    }
+
+    @Override
+    boolean isSound(Upkeep.Check check) {
+        return check.lost().isEmpty() && check.hosts().stream().allMatch(host -> host.problem().isEmpty());
+    }
+}

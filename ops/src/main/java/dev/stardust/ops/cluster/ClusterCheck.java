@@ -1,0 +1,71 @@
+package dev.stardust.ops.cluster;
+
+import java.util.Collections;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.member.StoreChecks;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.vm.catalog.HostEntry;
+import java.util.UUID;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.ops.resource.Upkeep;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.ops.member.Member;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import java.time.Duration;
+import java.util.function.Function;
+import java.util.Comparator;
+import dev.stardust.vm.catalog.Picture;
+
+/** Makes all hosts check their chunks now, and combines the results. */
+record ClusterCheck(Member member) {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final RetryPolicy POLL = RetryPolicy.everyMs(250);
+
+    CompletionStage<Upkeep.Check> run() {
+        String id = UUID.randomUUID().toString();
+        return member.catalog().current().thenCompose(picture -> {
+            picture.requireLevel(HostEntry.RESILIENCE_LEVEL);
+            List<CompletableFuture<Upkeep.HostCheck>> hosts = picture.hosts().keySet().stream()
+                    .sorted(Comparator.comparing(picture::hostName))
+                    .map(host -> check(picture, host, id).toCompletableFuture())
+                    .toList();
+            return CompletableFuture.allOf(hosts.toArray(CompletableFuture[]::new))
+                    .thenApply(done -> combine(hosts.stream().map(CompletableFuture::join).toList()));
+        });
+    }
+
+    private CompletionStage<Upkeep.HostCheck> check(Picture picture, String host, String id) {
+        Function<String, Upkeep.HostCheck> unchecked = why -> new Upkeep.HostCheck(picture.hostName(host), 0, 0, 0, 0, 0, List.of(), why);
+        if (!picture.living().contains(host)) {
+            return CompletableFuture.completedStage(unchecked.apply("the host " + picture.stateOf(host).words()
+                    + ". Start its node, or run 'stardust node rm " + picture.hostName(host) + "'"));
+        }
+        return POLL.repeatUntil(
+                        (StoreChecks.Response response) -> response.result() != null,
+                        () -> StoreChecks.ask(member, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
+                .handle((response, failure) -> failure == null ? response.result() : unchecked.apply(Causes.text(failure)));
+    }
+
+    private Upkeep.Check combine(List<Upkeep.HostCheck> hosts) {
+        Picture picture = member.catalog().now();
+        List<String> lost = hosts.stream().flatMap(host -> host.lost().stream()).distinct().sorted().toList();
+        return new Upkeep.Check(
+                hosts,
+                lost,
+                picture.vms().values().stream()
+                        .filter(vm -> !Collections.disjoint(objectsOf(vm), lost))
+                        .map(vm -> vm.spec().name())
+                        .toList());
+    }
+
+    private static Set<String> objectsOf(VmEntry vm) {
+        return Stream.concat(
+                        Stream.of("VM " + vm.spec().name()),
+                        vm.spec().extras().volumes().stream().map(volume -> "volume " + volume.name()))
+                .collect(Collectors.toSet());
+    }
+}

@@ -1,0 +1,125 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.catalog.TierPin;
+import dev.stardust.cluster.registry.RegistryState;
+import java.util.TreeSet;
+import java.util.NavigableSet;
+import dev.stardust.vm.actor.LocalRoots;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Roots;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.Optional;
+import java.util.stream.Stream;
+import java.io.IOException;
+import java.time.Duration;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Kind;
+
+/** Gathers the roots for a check of this host's chunks, and names their owners for users. Calls block. */
+record CheckRoots(Member member) {
+    /** With names of up to 200 bytes, a page fits in one message. */
+    static final int PAGE = 800;
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** The first part of a key or of a path in the data directory, and the kind of object that it belongs to. */
+    private static final Map<String, String> KINDS = Map.ofEntries(
+            Map.entry("vms", "VM"),
+            Map.entry("memories", "VM"),
+            Map.entry("resizes", "VM"),
+            Map.entry("rollout-steps", "deployment"),
+            Map.entry("volumes", "volume"),
+            Map.entry("replicas", "volume"),
+            Map.entry("volume-snapshots", "volume snapshot"),
+            Map.entry("images", "image"),
+            Map.entry("kernels", "kernel"),
+            Map.entry("snapshots", "snapshot"),
+            Map.entry("bases", "base"),
+            Map.entry("boots", "cached boot"));
+
+    /** Returns the roots of the cluster state and of all live hosts. */
+    Roots ofCluster() {
+        Roots roots = new Roots();
+        member.registry().current().toCompletableFuture().join().under("").forEach(roots::add);
+        Picture picture = member.catalog().now();
+        for (String host : picture.living()) {
+            if (picture.find(Kind.HOSTS, host).filter(entry -> entry.level() >= HostEntry.RESILIENCE_LEVEL).isPresent()) {
+                addRootsOf(host, roots);
+            }
+        }
+        return roots;
+    }
+
+    private void addRootsOf(String host, Roots roots) {
+        String after = "";
+        for (boolean more = true; more; ) {
+            String from = after;
+            StoreChecks.Response page = StoreChecks.ask(member, host, TIMEOUT, replyTo -> new StoreChecks.Query(null, from, replyTo))
+                    .toCompletableFuture()
+                    .join();
+            for (String line : page.roots()) {
+                roots.addTold(line.substring(0, line.indexOf(' ')), line.substring(line.indexOf(' ') + 1));
+                after = line;
+            }
+            more = page.roots().size() == PAGE;
+        }
+    }
+
+    /** Returns the next of the roots that only this host knows, each followed by a space and an owner. */
+    List<String> page(String after) throws IOException {
+        Roots local = new Roots();
+        LocalRoots.addTo(local, member.settings().data());
+        NavigableSet<String> lines = new TreeSet<>();
+        local.forEachRoot((root, owners, chunks) -> owners.forEach(owner -> lines.add(root + " " + owner)));
+        return lines.tailSet(after, false).stream().limit(PAGE).toList();
+    }
+
+    /** Returns the roots of the VMs and volumes that are on this host or moving to it, and of the pinned objects. */
+    Roots inUseHere() throws IOException {
+        String self = member.identity().hostId();
+        Picture picture = member.catalog().now();
+        RegistryState state = member.registry().now();
+        Roots roots = new Roots();
+        LocalRoots.addTo(roots, member.settings().data());
+        Stream<String> arriving = picture.index().moving().stream().filter(vm -> picture.goingTo(vm).equals(Optional.of(self)));
+        Stream.of(
+                        Stream.concat(picture.index().vmsOn(self).stream(), arriving)
+                                .flatMap(vm -> Stream.of(Kind.VMS.key(vm), Kind.MEMORIES.key(vm))),
+                        picture.index().volumesOn(self).stream().map(Kind.VOLUMES::key),
+                        TierPin.all(picture).stream()
+                                .filter(pin -> pin.table() != Kind.VMS && pin.table() != Kind.VOLUMES)
+                                .map(pin -> pin.table().key(pin.name())))
+                .flatMap(keys -> keys)
+                .forEach(key -> state.get(key).ifPresent(roots::add));
+        return roots;
+    }
+
+    /** Returns the objects that still have one of these roots, such as "image debian". */
+    List<String> objectsWith(Set<String> broken) throws IOException {
+        Set<String> names = new TreeSet<>();
+        if (!broken.isEmpty()) {
+            ofCluster().forEachRoot((root, owners, chunks) -> {
+                if (broken.contains(root)) {
+                    owners.forEach(owner -> nameOf(owner).ifPresent(names::add));
+                }
+            });
+        }
+        return List.copyOf(names);
+    }
+
+    /** Returns empty for a prefetch hint, whose loss does no harm. */
+    static Optional<String> nameOf(String owner) {
+        String[] parts = owner.split("/", 2);
+        if (parts.length == 1) {
+            return Optional.of(owner);
+        }
+        String kind = owner.startsWith(Kind.REPLICAS.key(ReplicaEntry.OF_DISKS)) ? "VM" : KINDS.get(parts[0]);
+        String name = parts[1].replace(ReplicaEntry.OF_DISKS, "");
+        // The names of images and snapshots may contain slashes.
+        return Optional.ofNullable(kind)
+                .map(known -> known + " " + (Set.of("VM", "volume", "deployment").contains(known) ? name.split("/", 2)[0] : name));
+    }
+}

@@ -1,0 +1,119 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.metrics.Measurements;
+import dev.stardust.vm.catalog.Roots;
+import dev.stardust.cluster.protocol.Causes;
+import java.util.concurrent.CompletionException;
+import java.io.InterruptedIOException;
+import dev.stardust.chunk.store.ScrubReport;
+import java.util.concurrent.TimeUnit;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.scheduler.collect.ChunkAudit;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.Pace;
+import java.util.List;
+import java.util.Set;
+import java.io.IOException;
+import java.util.HashSet;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Kind;
+
+/** One check of this host's chunks: it reads them, restores the damaged and missing ones, and removes the surplus. */
+final class StoreCheck {
+    /** Damage that a long scrub finds is repaired at most this long afterwards, and not only at its end. */
+    private static final long REPAIR_INTERVAL_NS = TimeUnit.MINUTES.toNanos(10);
+
+    private static final int MAX_NAMES = 500;
+
+    private final Member member;
+    private final long bytesPerSecond;
+    private final Pace pace;
+    private final Set<Long> damaged = new HashSet<>();
+    private volatile boolean cancelled;
+    private long readBytes;
+    private long restored;
+    private String problem = "";
+
+    /** @param bytesPerSecond 0 for no limit */
+    StoreCheck(Member member, long bytesPerSecond) {
+        this.member = member;
+        this.bytesPerSecond = bytesPerSecond;
+        pace = new Pace(bytesPerSecond);
+    }
+
+    /** Makes the check stop soon. May be called from any thread. */
+    void cancel() {
+        cancelled = true;
+        pace.lift();
+    }
+
+    boolean isCancelled() {
+        return cancelled;
+    }
+
+    /** Reads the segments from that number on. One that cannot be read does not keep the others from being checked. */
+    void scrub(int from, ChunkStore.ScrubListener listener) throws IOException {
+        long repairAtNs = System.nanoTime();
+        int repaired = 0;
+        for (int segment : member.store().segmentNumbers()) {
+            if (segment < from || cancelled) {
+                continue;
+            }
+            try {
+                ScrubReport report = member.store().scrubSegment(segment, pace);
+                readBytes += report.diskBytes();
+                report.damages().forEach(damage -> damaged.add(damage.fingerprint()));
+                if (bytesPerSecond > 0 && damaged.size() > repaired && System.nanoTime() - repairAtNs >= 0) {
+                    repairAtNs = System.nanoTime() + REPAIR_INTERVAL_NS;
+                    repaired = damaged.size();
+                    audit();
+                }
+            } catch (InterruptedIOException e) {
+                throw e;
+            } catch (IOException | CompletionException e) {
+                problem = "cannot check segment " + segment + ": " + Causes.text(e);
+            }
+            listener.checked(segment);
+        }
+    }
+
+    private ChunkAudit audit() throws IOException {
+        Roots roots = new CheckRoots(member).ofCluster();
+        Picture picture = member.catalog().now();
+        ChunkAudit audit = new ChunkAudit(member.chunks(), picture, damaged, pace, member.tiers()::redirect);
+        try {
+            audit.run(roots, picture.all(Kind.IMAGE_LOADS).keySet());
+        } finally {
+            restored += audit.restored();
+            Measurements.count(Measurements.Counted.RESTORED_CHUNKS, audit.restored());
+        }
+        return audit;
+    }
+
+    /** Runs the steps that follow the scrub. */
+    Upkeep.HostCheck finish() {
+        long lostChunks = 0;
+        long surplusBytes = 0;
+        List<String> lost = List.of();
+        try {
+            ChunkAudit audit = audit();
+            lost = new CheckRoots(member).objectsWith(audit.brokenRoots());
+            if (lost.isEmpty()) {
+                surplusBytes = new SurplusChunks(member, bytesPerSecond).remove(audit::isPiece, this::isCancelled);
+            } else {
+                lostChunks = audit.lostChunks();
+            }
+        } catch (IOException | RuntimeException e) {
+            problem = Causes.text(e);
+        }
+        return new Upkeep.HostCheck(
+                member.catalog().now().hostName(member.identity().hostId()),
+                readBytes,
+                damaged.size(),
+                restored,
+                surplusBytes,
+                lostChunks,
+                lost.stream().limit(MAX_NAMES).toList(),
+                problem);
+    }
+}

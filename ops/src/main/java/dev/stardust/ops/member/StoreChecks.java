@@ -1,0 +1,243 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.cluster.protocol.Causes;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.chunk.file.SealedJson;
+import java.util.LinkedHashMap;
+import dev.stardust.cluster.background.Background;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.LoggerFactory;
+import org.apache.pekko.actor.typed.Behavior;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.ops.resource.Upkeep;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.background.Lane;
+import org.slf4j.Logger;
+import org.apache.pekko.actor.typed.ActorRef;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.function.Function;
+import java.util.ArrayList;
+import dev.stardust.vm.catalog.Picture;
+
+/**
+ * Runs the checks of this host's chunks, in the background and on request, one at a time. Its actor is {@code
+ * /user/checks}. Internal: not part of the supported API.
+ */
+public final class StoreChecks implements AutoCloseable {
+    static final String NAME = "checks";
+
+    private static final Logger LOG = LoggerFactory.getLogger(StoreChecks.class);
+    private static final String KIND = "stardust-check";
+    private static final int VERSION = 1;
+    private static final long POLL_MS = 1_000;
+    private static final long RETRY_MS = TimeUnit.MINUTES.toMillis(10);
+    private static final long CLOSE_MS = 5_000;
+    private static final int REMEMBERED = 16;
+
+    /**
+     * A request to a host.
+     *
+     * @param check the id of a check, which starts with the first such request; null to list the host's roots
+     * @param after the last root of the previous page
+     */
+    public record Query(String check, String after, ActorRef<Response> replyTo) implements ClusterMessage {}
+
+    /** @param result null while the check runs */
+    public record Response(Upkeep.HostCheck result, List<String> roots, String error) implements ClusterMessage {}
+
+    /**
+     * The content of {@link DataLayout#check}.
+     *
+     * @param finishedMs when the last complete check ended, or else when this file was created
+     * @param nextSegment where an interrupted background check resumes, or 0
+     * @param lostObjects the number of objects that lacked chunks then
+     */
+    public record Progress(long finishedMs, int nextSegment, int lostObjects) {}
+
+    private final Member member;
+    private final Lane lane = Background.shared().lane("store-check");
+    private final Lane watch = Background.shared().lane("store-check-watch");
+    private final Map<String, CompletableFuture<Upkeep.HostCheck>> requested = new LinkedHashMap<>();
+    private volatile Progress progress;
+    private volatile StoreCheck background;
+    private volatile String backgroundSettings;
+
+    // Accessed only on the lane.
+    private long retryAtMs;
+    private long settledSinceMs;
+    private long settledEpoch;
+    private boolean trimmed;
+
+    StoreChecks(Member member) {
+        this.member = member;
+        try {
+            progress = SealedJson.read(file(), KIND, VERSION, Progress.class);
+        } catch (IOException e) {
+            LOG.debug("no earlier check is known: {}", e.toString());
+            save(new Progress(System.currentTimeMillis(), 0, 0));
+        }
+    }
+
+    void start() {
+        lane.every(POLL_MS, "checking the chunks", this::runIfDue);
+        watch.every(POLL_MS, "watching the check of the chunks", () -> {
+            if (!settings(member.catalog().now()).equals(backgroundSettings)) {
+                cancelBackground();
+            }
+        });
+    }
+
+    private static String settings(Picture picture) {
+        return ClusterSetting.SCRUB.in(picture) + ClusterSetting.SCRUB_RATE.in(picture);
+    }
+
+    private void cancelBackground() {
+        Optional.ofNullable(background).ifPresent(StoreCheck::cancel);
+    }
+
+    public Progress progress() {
+        return progress;
+    }
+
+    /** Sends a request to a host. The stage fails with the host's error. */
+    public static CompletionStage<Response> ask(Member member, String host, Duration timeout, Function<ActorRef<Response>, Query> query) {
+        return member.hosts().ask(host, NAME, timeout, "checking the chunks", query).thenApply(response -> {
+            if (response.error() != null) {
+                throw new ClusterException(ErrorCode.REFUSED, "host " + member.catalog().now().hostName(host) + ": " + response.error());
+            }
+            return response;
+        });
+    }
+
+    Behavior<Query> behavior() {
+        return Behaviors.receiveMessage(query -> {
+            var unused = member.withFiles(() -> query.check() == null
+                            ? new Response(null, new CheckRoots(member).page(query.after()), null)
+                            : new Response(request(query.check()).getNow(null), null, null))
+                    .exceptionally(failure -> new Response(null, null, Causes.text(failure)))
+                    .thenAccept(query.replyTo()::tell);
+            return Behaviors.same();
+        });
+    }
+
+    private synchronized CompletableFuture<Upkeep.HostCheck> request(String id) {
+        if (!requested.containsKey(id)) {
+            if (requested.size() == REMEMBERED) {
+                requested.remove(requested.keySet().iterator().next());
+            }
+            requested.put(id, CompletableFuture.supplyAsync(() -> FileWork.done(() -> check(new StoreCheck(member, 0), 0)), lane));
+            cancelBackground();
+        }
+        return requested.get(id);
+    }
+
+    private synchronized Optional<StoreCheck> newBackground(Picture picture) {
+        backgroundSettings = settings(picture);
+        background = requested.values().stream().allMatch(CompletableFuture::isDone)
+                ? new StoreCheck(member, Long.parseLong(ClusterSetting.SCRUB_RATE.in(picture)) << 20)
+                : null;
+        return Optional.ofNullable(background);
+    }
+
+    private void runIfDue() {
+        Picture picture = member.catalog().now();
+        long nowMs = System.currentTimeMillis();
+        long afterMs = ClusterSetting.SCRUB_AFTER.ms(picture);
+        if (ClusterSetting.SCRUB.isOn(picture) && nowMs >= retryAtMs && Math.abs(nowMs - progress.finishedMs()) >= afterMs) {
+            newBackground(picture).ifPresent(check -> {
+                try {
+                    check(check, progress.nextSegment());
+                } catch (IOException e) {
+                    LOG.info("the check of the chunks was interrupted: {}", e.getMessage());
+                }
+                retryAtMs = check.isCancelled() ? 0 : System.currentTimeMillis() + Math.min(RETRY_MS, afterMs);
+            });
+        } else if (isTrimDue(picture, nowMs)) {
+            newBackground(picture).ifPresent(check -> {
+                report(check.finish());
+                trimmed = !check.isCancelled();
+            });
+        }
+    }
+
+    /** Surplus chunks are garbage of a kind: they go once the cluster has been settled for the interval of collections. */
+    private boolean isTrimDue(Picture picture, long nowMs) {
+        HashRing ring = member.chunks().currentRing();
+        if (ring.epoch() != settledEpoch || !SurplusChunks.isSettled(ring, picture)) {
+            settledEpoch = ring.epoch();
+            settledSinceMs = nowMs;
+            trimmed = false;
+        }
+        return !trimmed
+                && ring.members().size() > ring.snapshot().replication()
+                && ClusterSetting.COLLECT.isOn(picture)
+                && nowMs - settledSinceMs >= ClusterSetting.COLLECT_AFTER.ms(picture);
+    }
+
+    /** Returns null if the check was cancelled. */
+    private Upkeep.HostCheck check(StoreCheck check, int from) throws IOException {
+        check.scrub(from, segment -> save(new Progress(progress.finishedMs(), segment + 1, progress.lostObjects())));
+        if (check.isCancelled()) {
+            return null;
+        }
+        Upkeep.HostCheck result = check.finish();
+        if (result.problem().isEmpty()) {
+            save(new Progress(System.currentTimeMillis(), 0, result.lost().size()));
+        } else if (!result.lost().isEmpty()) {
+            save(new Progress(progress.finishedMs(), progress.nextSegment(), result.lost().size()));
+        }
+        report(result);
+        return result;
+    }
+
+    private void report(Upkeep.HostCheck result) {
+        List<String> findings = new ArrayList<>();
+        if (result.damaged() + result.restored() > 0) {
+            findings.add("found " + result.damaged() + " damaged chunks, and restored " + result.restored() + " copies");
+        }
+        if (result.surplusBytes() > 0) {
+            findings.add("removed " + (result.surplusBytes() >> 10) + " KiB of surplus copies");
+        }
+        if (!result.lost().isEmpty()) {
+            findings.add("found no copy of some chunks of " + result.lost().get(0)
+                    + (result.lost().size() > 1 ? " and other objects" : "") + ": run 'stardust cluster check'");
+        }
+        if (!result.problem().isEmpty() && !lane.isShutdown()) {
+            findings.add("is incomplete: " + result.problem());
+        }
+        findings.forEach(finding -> member.keepers().events().add("host", result.host(), "the check of its chunks " + finding));
+    }
+
+    private Path file() {
+        return DataLayout.check(member.settings().data());
+    }
+
+    /** A host whose disk is full can still check its chunks. */
+    private void save(Progress next) {
+        progress = next;
+        try {
+            SealedJson.write(file(), KIND, VERSION, next);
+        } catch (IOException e) {
+            LOG.warn("cannot record the progress of the check of the chunks: {}", e.getMessage());
+        }
+    }
+
+    @Override
+    public void close() {
+        watch.shutdownNow();
+        cancelBackground();
+        lane.shutdownNow();
+        lane.shutdownAndWait(CLOSE_MS);
+    }
+}

@@ -1,0 +1,156 @@
+package dev.stardust.scheduler.collect;
+
+import java.util.stream.Collectors;
+import dev.stardust.chunk.store.WriterLease;
+import java.io.UncheckedIOException;
+import dev.stardust.chunk.store.ChunkMissingException;
+import dev.stardust.chunk.ring.Holders;
+import dev.stardust.cluster.ring.HashRing;
+import java.util.LinkedHashSet;
+import dev.stardust.chunk.store.Root;
+import dev.stardust.vm.catalog.Roots;
+import dev.stardust.chunk.store.ChunkMover;
+import dev.stardust.chunk.chunk.ChunkId;
+import java.util.BitSet;
+import dev.stardust.chunk.store.Pace;
+import dev.stardust.chunk.ring.ChunkNode;
+import java.util.List;
+import java.util.Set;
+import java.io.IOException;
+import java.util.HashSet;
+import dev.stardust.vm.catalog.Picture;
+
+import org.agrona.collections.LongHashSet;
+
+/**
+ * Finds the referenced chunks that this host should have and lacks, and fetches them from other hosts or a bucket. Used by
+ * one thread, for one run. Internal: not part of the supported API.
+ */
+public final class ChunkAudit {
+    private static final int BATCH = 1_024;
+
+    private final ChunkNode node;
+    private final Set<Long> damaged;
+    private final Pace pace;
+
+    /** The shards of which this host is the first live holder. It counts their lost chunks. */
+    private final BitSet first = new BitSet();
+
+    private final BitSet wanted = new BitSet();
+    private final Set<ChunkId> missing = new LinkedHashSet<>();
+    private final Set<ChunkId> lost = new HashSet<>();
+    private final Set<String> brokenRoots = new HashSet<>();
+    private final LongHashSet pieces = new LongHashSet();
+    private final ChunkMover.Readers readers;
+    private long restored;
+    private boolean broken;
+
+    /** @param damaged the fingerprints of the chunks that a scrub has quarantined; they are fetched whichever shard they are in */
+    public ChunkAudit(ChunkNode node, Picture picture, Set<Long> damaged, Pace pace, ChunkMover.Readers readers) {
+this.readers = readers;
+        this.node = node;
+        this.damaged = damaged;
+        this.pace = pace;
+        HashRing ring = node.currentRing();
+        Holders holders = new Holders(ring, picture.living());
+        boolean full = picture.full().contains(node.host());
+        for (int shard = 0; shard < HashRing.SHARDS; shard++) {
+            first.set(shard, holders.of(shard).indexOf(node.host()) == 0);
+            wanted.set(shard, first.get(shard) || (!full && ring.owns(node.host(), shard)));
+        }
+    }
+
+    /** @param skipped the ids of manifests whose chunks are still being downloaded */
+    public void run(Roots roots, Set<String> skipped) throws IOException {
+        roots.forEachRoot((root, owners, chunks) -> {
+            if (!skipped.contains(root.substring(1)) && !isWhole(chunks)) {
+                brokenRoots.add(root);
+            }
+        });
+        node.store().sync();
+    }
+
+    private boolean isWhole(Root root) throws IOException {
+        broken = false;
+        try {
+            root.forEach(this::piece, this::need);
+        } catch (ChunkMissingException e) {
+            broken = true;
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+        restore();
+        return !broken;
+    }
+
+    private byte[] piece(ChunkId id) throws IOException {
+        pieces.add(ChunkMover.fingerprint(id));
+        if (node.readLocal(id).isEmpty()) {
+            if (!node.recover(List.of(id)).isEmpty()) {
+                lost.add(id);
+            } else if (isWanted(id)) {
+                restored++;
+            }
+        }
+        return node.store().fetch(id);
+    }
+
+    private boolean isWanted(ChunkId id) {
+        return wanted.get(ChunkNode.shardOf(id)) || damaged.contains(ChunkMover.fingerprint(id));
+    }
+
+    private void need(ChunkId id) {
+        if (lost.contains(id)) {
+            broken = true;
+        } else if (isWanted(id) && node.store().mover().directoryOf(id).isEmpty() && missing.add(id) && missing.size() == BATCH) {
+            try {
+                restore();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    }
+
+    private void restore() throws IOException {
+        if (!missing.isEmpty() && node.remote().isPresent()) {
+            WriterLease lease = node.store().lease();
+            try (lease) {
+                // These were evicted on purpose.
+                node.remote().get().evictable(missing).stream()
+                        .filter(id -> !damaged.contains(ChunkMover.fingerprint(id)))
+                        .toList()
+                        .forEach(missing::remove);
+            }
+        }
+        if (!missing.isEmpty()) {
+            Set<ChunkId> nowhere = node.recover(missing);
+            lost.addAll(nowhere);
+            // The readers of a lost chunk keep its old location, so that they get an error instead of waiting for it.
+            readers.redirect(missing.stream().filter(id -> !nowhere.contains(id)).collect(Collectors.toSet()));
+            broken |= !nowhere.isEmpty();
+            restored += missing.size() - nowhere.size();
+            pace.took(node.storedBytes(missing));
+            missing.clear();
+        }
+    }
+
+    /** Returns the number of copies that this host has fetched. */
+    public long restored() {
+        return restored;
+    }
+
+    /** Returns the number of lost chunks. No other host counts the same ones. */
+    public long lostChunks() {
+        return lost.stream().filter(id -> first.get(ChunkNode.shardOf(id))).count();
+    }
+
+    /** Returns the roots that lack a chunk, as {@link Roots#forEachRoot} names them. */
+    public Set<String> brokenRoots() {
+        return brokenRoots;
+    }
+
+    /** Returns whether a chunk is part of a manifest. Every host caches those for garbage collection. */
+    public boolean isPiece(long fingerprint) {
+        return pieces.contains(fingerprint);
+    }
+}

@@ -1,0 +1,74 @@
+package dev.stardust.scheduler.placement;
+
+import dev.stardust.vm.actor.VmState;
+import java.util.TreeMap;
+import dev.stardust.vm.catalog.DeploymentEntry;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.actor.VmView;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Kind;
+
+/**
+ * Decides whether a move may restart VMs now, given the {@code maxUnavailable} of their deployments. Has no side effects.
+ * Internal: not part of the supported API.
+ *
+ * @param views the status of the VMs on {@link #hostsToAsk}; a VM without one counts as unavailable
+ */
+public record Disruptions(Picture picture, Map<String, VmView> views) {
+    /** Returns the live hosts that have VMs of the limited deployments on a host. */
+    public static Set<String> hostsToAsk(Picture picture, String host) {
+        return picture.index().vmsOn(host).stream()
+                .map(vm -> picture.vms().get(vm).deployment())
+                .distinct()
+                .filter(deployment -> limitOf(picture, deployment).isPresent())
+                .flatMap(deployment -> picture.index().vmsOf(deployment).stream())
+                .flatMap(vm -> picture.find(Kind.PLACEMENTS, vm).stream())
+                .map(Placement::host)
+                .filter(picture.living()::contains)
+                .collect(Collectors.toSet());
+    }
+
+    private static Optional<Integer> limitOf(Picture picture, String deployment) {
+        return DeploymentEntry.of(picture, deployment).map(DeploymentEntry::maxUnavailable);
+    }
+
+    /**
+     * Returns why these VMs must not be restarted yet. VMs that can only move together may exceed the limit while all others
+     * are available.
+     *
+     * @param planned the VMs whose restart has been decided already
+     */
+    public Optional<String> obstacle(Set<String> restarts, Set<String> planned) {
+        Map<String, List<String>> byDeployment = restarts.stream()
+                .filter(vm -> !isUnavailable(vm))
+                .collect(Collectors.groupingBy(vm -> picture.vms().get(vm).deployment(), TreeMap::new, Collectors.toList()));
+        for (Map.Entry<String, List<String>> own : byDeployment.entrySet()) {
+            int limit = limitOf(picture, own.getKey()).orElse(Integer.MAX_VALUE);
+            List<String> others = limit == Integer.MAX_VALUE
+                    ? List.of()
+                    : picture.index().vmsOf(own.getKey()).stream().filter(vm -> planned.contains(vm) || isUnavailable(vm)).toList();
+            if (!others.isEmpty() && others.size() + own.getValue().size() > limit) {
+                return Optional.of("it waits until " + others.get(0) + " is available, because deployment " + own.getKey() + " has maxUnavailable: " + limit);
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** A VM that a user has stopped, or whose command has finished, is not missed. */
+    private boolean isUnavailable(String vm) {
+        VmView view = views.get(vm);
+        if (view == null || view.in(VmState.STARTING, VmState.STOPPING, VmState.INCOMING)) {
+            return true;
+        }
+        if (MovePlan.isStopped(view)) {
+            return view.toRun();
+        }
+        return picture.isRelocating(vm)
+                || (view.in(VmState.RUNNING) && !Set.of("", "healthy").contains(view.guest().health()));
+    }
+}

@@ -1,0 +1,131 @@
+package dev.stardust.scheduler.placement;
+
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.cluster.ring.Zones;
+import java.util.LinkedHashMap;
+import dev.stardust.vm.catalog.HostState;
+import java.util.Locale;
+import dev.stardust.cluster.registry.Op;
+import java.util.function.Supplier;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.Comparator;
+import dev.stardust.vm.catalog.Picture;
+
+/**
+ * Works out whether the other hosts could take all VMs that can fail over, if any one host or any one zone were lost. It
+ * places them as {@link FailoverPlan} would. Has no side effects. Internal: not part of the supported API.
+ */
+public final class LossPlan {
+    /** What may be lost at once. */
+    public enum Scope {
+        HOST,
+        ZONE;
+
+        public String label() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    /**
+     * A loss after which VMs would have no host.
+     *
+     * @param lost such as "host node-1" or "zone b"
+     * @param mib the memory that those VMs need
+     */
+    public record Shortfall(String lost, List<String> vms, long mib) {
+        /** Describes the loss and its consequence. */
+        public String text() {
+            return "the loss of " + lost + " would leave no capacity for " + vms.get(0)
+                    + (vms.size() > 1 ? " and " + (vms.size() - 1) + " more" : "") + " (" + mib + " MiB)";
+        }
+    }
+
+    private LossPlan() {}
+
+    /** Returns the losses that would strand VMs, the worst first. */
+    public static List<Shortfall> of(Picture picture, Scope scope) {
+        List<HostView> hosts = HostView.of(picture);
+        return domains(hosts, scope).stream()
+                .map(lost -> shortfall(picture, hosts, lost, nameOf(lost.get(0), scope)))
+                .filter(shortfall -> !shortfall.vms().isEmpty())
+                .sorted(Comparator.comparingLong(shortfall -> -shortfall.mib()))
+                .toList();
+    }
+
+    /** Returns a host or zone whose loss would leave no majority of the voters alive, so that no VM could fail over. */
+    public static Optional<String> holdingMajority(Picture picture, Scope scope, List<String> voters) {
+        long alive = voters.stream().filter(picture.living()::contains).count();
+        return domains(HostView.of(picture), scope).stream()
+                .filter(lost -> alive - lost.stream().filter(host -> voters.contains(host.id()) && host.state() == HostState.ALIVE).count() <= voters.size() / 2)
+                .map(lost -> nameOf(lost.get(0), scope))
+                .findFirst();
+    }
+
+    private static Collection<List<HostView>> domains(List<HostView> hosts, Scope scope) {
+        return hosts.stream()
+                .filter(host -> host.state() != HostState.DEAD)
+                .sorted(Comparator.comparing(HostView::name))
+                .collect(Collectors.groupingBy(host -> scope == Scope.ZONE ? host.zone() : host.id(), LinkedHashMap::new, Collectors.toList()))
+                .values();
+    }
+
+    private static String nameOf(HostView host, Scope scope) {
+        String zone = scope == Scope.ZONE ? host.labels().get(Zones.LABEL) : null;
+        return zone == null ? "host " + host.name() : "zone " + zone;
+    }
+
+    private static Shortfall shortfall(Picture picture, List<HostView> hosts, List<HostView> lost, String name) {
+        Set<String> ids = lost.stream().map(HostView::id).collect(Collectors.toSet());
+        String first = lost.get(0).id();
+        List<Demand> demands = ids.stream()
+                .flatMap(host -> picture.index().vmsOn(host).stream())
+                .sorted()
+                .map(picture.vms()::get)
+                .filter(VmEntry::failsOver)
+                .map(vm -> Demand.of(picture, vm, vm.spec().needs()))
+                .sorted(Demand.placementOrder(first))
+                .toList();
+        List<Demand> stranded = demands.isEmpty()
+                ? List.of()
+                : Placer.place(hosts.stream().filter(host -> !ids.contains(host.id())).toList(), demands).stream()
+                        .filter(Decision.Refused.class::isInstance)
+                        .map(decision -> ((Decision.Refused) decision).demand())
+                        .toList();
+        return new Shortfall(
+                name,
+                stranded.stream().map(Demand::vm).toList(),
+                stranded.stream().mapToLong(vm -> vm.mibOn().applyAsInt(first)).sum());
+    }
+
+    /**
+     * Fails with REFUSED if a change would break the cluster setting {@code reserve}. A cluster that lacks its reserve
+     * already accepts the changes that do not make it worse.
+     *
+     * @param what the action, such as "deploy web"
+     */
+    public static void requireReserve(Picture picture, String what, Supplier<List<Op>> change) {
+        if (!ClusterSetting.RESERVE.isOn(picture)) {
+            return;
+        }
+        Scope scope = Scope.valueOf(ClusterSetting.RESERVE.in(picture).toUpperCase(Locale.ROOT));
+        List<Shortfall> after = of(picture.with(change.get()), scope);
+        Map<String, Long> before = after.isEmpty()
+                ? Map.of()
+                : of(picture, scope).stream().collect(Collectors.toMap(Shortfall::lost, Shortfall::mib));
+        for (Shortfall shortfall : after) {
+            if (shortfall.mib() > before.getOrDefault(shortfall.lost(), 0L)) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot " + what + ": " + shortfall.text() + ". Add a host, use less memory, or run 'stardust cluster set reserve off'");
+            }
+        }
+    }
+}
