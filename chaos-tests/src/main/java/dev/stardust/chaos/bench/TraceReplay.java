@@ -10,6 +10,7 @@ import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostCpus;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.RebalancePlan;
+import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.CpuUseEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -169,6 +170,7 @@ final class TraceReplay {
                 .toList();
         List<RebalancePlan.Step> steps = RebalancePlan.of(HostView.of(picture), candidates, candidates.size());
         for (RebalancePlan.Step step : steps) {
+            write(Kind.ARRIVALS.put(step.vm(), new ArrivalEntry(1, step.why(), null, null, step.from(), null)));
             place(Integer.parseInt(step.vm()), Integer.parseInt(step.to()));
             movedAt.put(step.vm(), sample);
         }

@@ -53,7 +53,8 @@ public sealed interface ChunkMessages extends ClusterMessage, ChunkShards.Comman
      *     for an owner
      * @param verify whether the host must read the chunks that it has, and replace damaged ones; older versions ignore it
      */
-    record PutChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere, boolean verify) implements Request {
+    record PutChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere, boolean verify)
+            implements Request {
         /** Creates a request that trusts the host's index. */
         public PutChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere) {
             this(from, requestId, epoch, ids, anywhere, false);

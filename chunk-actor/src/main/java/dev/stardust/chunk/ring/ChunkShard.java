@@ -1,7 +1,7 @@
 package dev.stardust.chunk.ring;
 
-import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.protocol.Causes;
@@ -41,7 +41,8 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
     record Read(long key, long epoch, List<ChunkId> ids, ActorRef<Answer> replyTo) implements Operation {}
 
     /** Finds out which of the chunks this host lacks. With {@code verify}, it also lacks the damaged ones. */
-    record FindLacking(long key, long epoch, List<ChunkId> ids, boolean verify, ActorRef<Answer> replyTo) implements Operation {}
+    record FindLacking(long key, long epoch, List<ChunkId> ids, boolean verify, ActorRef<Answer> replyTo)
+            implements Operation {}
 
     /** Verifies chunks against their ids and writes them. They are durable after the store's next sync. */
     record Write(long key, long epoch, List<StoredChunk> chunks, ActorRef<Answer> replyTo) implements Operation {}

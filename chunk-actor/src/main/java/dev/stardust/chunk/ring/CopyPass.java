@@ -98,7 +98,9 @@ public final class CopyPass {
         Map<Integer, Boolean> foreign = new HashMap<>();
         List<ChunkId> surplus = ids.stream()
                 .filter(id -> foreign.computeIfAbsent(
-                        ChunkNode.shardOf(id), shard -> !ring.owns(node.host(), shard) && !holders.of(shard).contains(node.host())))
+                        ChunkNode.shardOf(id),
+                        shard -> !ring.owns(node.host(), shard)
+                                && !holders.of(shard).contains(node.host())))
                 .toList();
         for (Map.Entry<String, List<ChunkId>> due : byHost(surplus).entrySet()) {
             for (List<ChunkId> batch : Batches.of(due.getValue())) {

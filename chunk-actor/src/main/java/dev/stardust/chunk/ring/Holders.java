@@ -16,7 +16,10 @@ public record Holders(HashRing ring, Set<String> living) {
 
     /** Returns the hosts that should hold a shard. */
     public List<String> of(int shard) {
-        return ring.zones().spread(ring.readOrder(shard).stream().filter(living::contains).toList()).stream()
+        return ring
+                .zones()
+                .spread(ring.readOrder(shard).stream().filter(living::contains).toList())
+                .stream()
                 .limit(ring.snapshot().replication())
                 .toList();
     }

@@ -102,7 +102,8 @@ final class RingSink implements ChunkSink {
     private List<String> hostsFor(ChunkId id) {
         HashRing ring = node.currentRing();
         int shard = ChunkNode.shardOf(id);
-        List<String> hosts = new ArrayList<>(node.writeOrder(ring, shard).subList(0, ring.owners(shard).size()));
+        List<String> hosts = new ArrayList<>(
+                node.writeOrder(ring, shard).subList(0, ring.owners(shard).size()));
         while (hosts.size() > LEAST_COPIES && !node.peers().alive(hosts.get(hosts.size() - 1))) {
             hosts.remove(hosts.size() - 1);
         }
@@ -115,7 +116,7 @@ final class RingSink implements ChunkSink {
     private int replicate(StoredChunk chunk, List<String> hosts) throws IOException {
         boolean mine = hosts.contains(node.host());
         Item item = new Item(chunk);
-item.copies = hosts.size();
+        item.copies = hosts.size();
         int added = mine ? node.store().put(item.chunk) : 0;
         int length = item.chunk.bytes().remaining();
         flushUntil(() -> waitingBytes == 0 || waitingBytes + length <= MAX_WAITING_BYTES);

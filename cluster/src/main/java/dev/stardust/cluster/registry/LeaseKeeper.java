@@ -1,13 +1,13 @@
 package dev.stardust.cluster.registry;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,15 +34,21 @@ public final class LeaseKeeper implements AutoCloseable {
     private final Lane lane = Background.dedicatedLane("lease-keeper");
 
     private LeaseKeeper(
-            Registry registry, String hostId, String bootId, Function<RegistryState, LeaseLength> length, LongSupplier clockNs, LeaseListener listener) {
+            Registry registry,
+            String hostId,
+            String bootId,
+            Function<RegistryState, LeaseLength> length,
+            LongSupplier clockNs,
+            LeaseListener listener) {
         this.registry = registry;
-this.length = length;
+        this.length = length;
         this.clockNs = clockNs;
         this.listener = listener;
         this.lease = leaseOf(hostId);
         this.ours = new Compare.HasValue(aliveKey(hostId), bootId);
         this.core = new LeaseKeeperCore(
-                lease, aliveKey(hostId), bootId, length.apply(registry.now()).ttlMs(), () -> UUID.randomUUID().toString());
+                lease, aliveKey(hostId), bootId, length.apply(registry.now()).ttlMs(), () -> UUID.randomUUID()
+                        .toString());
     }
 
     /** Id of a host's lease. */
@@ -70,7 +76,13 @@ this.length = length;
     }
 
     /** Keeps a lease whose length depends on the cluster state. Internal: not part of the supported API. */
-    public static LeaseKeeper start(Registry registry, String hostId, String bootId, Function<RegistryState, LeaseLength> length, LongSupplier clockNs, LeaseListener listener) {
+    public static LeaseKeeper start(
+            Registry registry,
+            String hostId,
+            String bootId,
+            Function<RegistryState, LeaseLength> length,
+            LongSupplier clockNs,
+            LeaseListener listener) {
         LeaseKeeper keeper = new LeaseKeeper(registry, hostId, bootId, length, clockNs, listener);
         long tickMs = Math.min(MAX_TICK_MS, length.apply(registry.now()).ttlMs() / 16);
         keeper.lane.every(0, tickMs, "renewing the lease", keeper::tick);
@@ -111,7 +123,7 @@ this.length = length;
             core.failed(attempt);
         } else {
             core.use(length.apply(registry.now()));
-run(core.answered(attempt, result.applied()));
+            run(core.answered(attempt, result.applied()));
         }
     }
 

@@ -1,12 +1,12 @@
 package dev.stardust.cluster.registry;
 
-import java.util.stream.Stream;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Decides when a host renews its lease, and until when the lease is certainly valid. The validity counts from the time

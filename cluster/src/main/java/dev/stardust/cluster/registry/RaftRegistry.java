@@ -70,7 +70,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         caller = new LeaderClient(host, lane);
         members = new RaftMembers(host, caller);
         majority = new MajorityCheck(host, caller);
-renewals = new RenewalBatcher(this, lane);
+        renewals = new RenewalBatcher(this, lane);
         guard.every(CHECK_MS, "checking the Raft server", () -> {
             host.backUpMetaFiles();
             host.restartIfClosed(System.nanoTime());

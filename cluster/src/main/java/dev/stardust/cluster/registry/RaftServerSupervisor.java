@@ -62,7 +62,12 @@ final class RaftServerSupervisor {
     /** The server whose elections are paused, if any. */
     private volatile RaftServer aside;
 
-    RaftServerSupervisor(RaftSettings settings, LocalView view, Credentials credentials, StateCipher cipher, RegistryStateMachine.Renewals renewals)
+    RaftServerSupervisor(
+            RaftSettings settings,
+            LocalView view,
+            Credentials credentials,
+            StateCipher cipher,
+            RegistryStateMachine.Renewals renewals)
             throws IOException {
         if (credentials != null) {
             RaftTls.configure(parameters, credentials);
@@ -70,7 +75,7 @@ final class RaftServerSupervisor {
         this.settings = settings;
         this.view = view;
         this.cipher = cipher;
-this.renewals = renewals;
+        this.renewals = renewals;
         this.properties = RatisConfig.of(settings);
         this.groupId = RaftGroupId.valueOf(settings.groupId());
         this.identity = RaftIdentity.claim(settings);

@@ -1,8 +1,8 @@
 package dev.stardust.cluster.registry;
 
-import java.util.Optional;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.Message;
@@ -37,7 +37,7 @@ final class RegistryStateMachine extends BaseStateMachine {
     private volatile boolean logFailed;
 
     RegistryStateMachine(LocalView view, StateCipher cipher, Renewals renewals) {
-this.renewals = renewals;
+        this.renewals = renewals;
         this.cipher = cipher;
         snapshots = new SnapshotFiles(cipher);
         this.view = view;

@@ -1,12 +1,12 @@
 package dev.stardust.cluster.registry;
 
-import java.util.UUID;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.background.Lane;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.ArrayList;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Commits the lease renewals of many hosts as one log entry, on the leader. Every entry goes to every host, so an entry
@@ -101,9 +101,12 @@ final class RenewalBatcher {
         List<Txn> renewals = batch.stream().map(Waiting::renewal).toList();
         registry.commit(new Txn(
                         UUID.randomUUID().toString(),
-                        renewals.stream().flatMap(txn -> txn.when().stream()).distinct().toList(),
+                        renewals.stream()
+                                .flatMap(txn -> txn.when().stream())
+                                .distinct()
+                                .toList(),
                         renewals.stream().flatMap(txn -> txn.then().stream()).toList()))
-                .whenComplete((result, failure) -> batch.forEach(
-                        each -> each.result().complete(Optional.ofNullable(result).filter(TxnResult::applied))));
+                .whenComplete((result, failure) -> batch.forEach(each ->
+                        each.result().complete(Optional.ofNullable(result).filter(TxnResult::applied))));
     }
 }

@@ -37,9 +37,10 @@ public final class HashRing {
         List<List<String>> owners = new ArrayList<>(SHARDS);
         Zones zones = new Zones(snapshot.zones());
         for (int shard = 0; shard < SHARDS; shard++) {
-            owners.add(snapshot.zones().isEmpty()
-                    ? best(members, shard, replicas)
-                    : List.copyOf(zones.spread(ranked(members, shard)).subList(0, replicas)));
+            owners.add(
+                    snapshot.zones().isEmpty()
+                            ? best(members, shard, replicas)
+                            : List.copyOf(zones.spread(ranked(members, shard)).subList(0, replicas)));
         }
         return new HashRing(snapshot, List.copyOf(owners));
     }

@@ -1,13 +1,13 @@
 package dev.stardust.cluster.ring;
 
-import java.util.function.UnaryOperator;
-import java.util.Map;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 
 /**
  * Adds hosts to the chunk store's hash ring and removes them. Each change is a compare-and-set on the cluster state
@@ -53,7 +53,8 @@ public final class RingMembership {
 
     private CompletionStage<RingSnapshot> change(String what, UnaryOperator<RingSnapshot> edit) {
         return registry.change(what, state -> {
-            RingSnapshot next = edit.apply(RingSnapshot.fromJson(state.get(RingSnapshot.KEY).orElseThrow().value()));
+            RingSnapshot next = edit.apply(RingSnapshot.fromJson(
+                    state.get(RingSnapshot.KEY).orElseThrow().value()));
             return new Change<>(
                     List.of(state.unchanged(RingSnapshot.KEY)),
                     List.of(new Op.Put(RingSnapshot.KEY, next.toJson())),

@@ -19,7 +19,11 @@ import java.util.TreeMap;
  * @param members the weight of each host by id, from 1 to {@link #MAX_WEIGHT}
  * @param zones the zone of each member that has one; older versions omit it
  */
-public record RingSnapshot(long epoch, int replication, SortedMap<String, Integer> members, @JsonInclude(JsonInclude.Include.NON_EMPTY) SortedMap<String, String> zones) {
+public record RingSnapshot(
+        long epoch,
+        int replication,
+        SortedMap<String, Integer> members,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) SortedMap<String, String> zones) {
     /** The ring's key in the cluster state. */
     public static final String KEY = "ring";
 

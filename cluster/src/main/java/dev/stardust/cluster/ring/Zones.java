@@ -1,9 +1,9 @@
 package dev.stardust.cluster.ring;
 
-import java.util.List;
-import java.util.Map;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * The failure zones of hosts. A host without a zone counts as a zone of its own. Internal: not part of the supported API.

@@ -1,8 +1,7 @@
 package dev.stardust.ops.cli;
 
-import java.io.PrintWriter;
 import dev.stardust.ops.resource.Upkeep;
-
+import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 
 @Command(
@@ -23,18 +22,28 @@ final class ClusterCheckCommand extends ResultCommand<Upkeep.Check> {
     @Override
     void show(PrintWriter out, Upkeep.Check check) {
         TextTable table = new TextTable("HOST", "READ", "DAMAGED", "RESTORED", "SURPLUS REMOVED");
-        check.hosts().forEach(host -> table.row(
-                host.host(), Units.bytes(host.readBytes()), Long.toString(host.damaged()), Long.toString(host.restored()), Units.bytes(host.surplusBytes())));
+        check.hosts()
+                .forEach(host -> table.row(
+                        host.host(),
+                        Units.bytes(host.readBytes()),
+                        Long.toString(host.damaged()),
+                        Long.toString(host.restored()),
+                        Units.bytes(host.surplusBytes())));
         table.print(out);
         check.hosts().stream()
                 .filter(host -> !host.problem().isEmpty())
                 .forEach(host -> out.println(Printable.of(host.host() + " was not fully checked: " + host.problem())));
         if (!check.lost().isEmpty()) {
-            out.println("lost chunks: " + check.hosts().stream().mapToLong(Upkeep.HostCheck::lostChunks).sum());
+            out.println("lost chunks: "
+                    + check.hosts().stream()
+                            .mapToLong(Upkeep.HostCheck::lostChunks)
+                            .sum());
             check.lost().forEach(object -> out.println(Printable.of("incomplete: " + object)));
-            out.println("affected VMs: " + (check.affectedVms().isEmpty() ? "none" : String.join(", ", check.affectedVms())));
-            out.println("No live host and no bucket has these chunks. Start the hosts that are down. Otherwise import the same"
-                    + " images again, restore a backup, or remove these objects.");
+            out.println("affected VMs: "
+                    + (check.affectedVms().isEmpty() ? "none" : String.join(", ", check.affectedVms())));
+            out.println(
+                    "No live host and no bucket has these chunks. Start the hosts that are down. Otherwise import the same"
+                            + " images again, restore a backup, or remove these objects.");
         } else if (isSound(check)) {
             out.println("all images, snapshots, volumes and VMs have all their chunks and copies");
         }
@@ -42,6 +51,7 @@ final class ClusterCheckCommand extends ResultCommand<Upkeep.Check> {
 
     @Override
     boolean isSound(Upkeep.Check check) {
-        return check.lost().isEmpty() && check.hosts().stream().allMatch(host -> host.problem().isEmpty());
+        return check.lost().isEmpty()
+                && check.hosts().stream().allMatch(host -> host.problem().isEmpty());
     }
 }

@@ -88,10 +88,15 @@ final class ClusterChecks {
         }
         findings.add(copies(cluster));
         if (cluster.hosts() > 1 && cluster.losses() != null) {
-            cluster.losses().forEach(loss -> findings.add(loss.survived()
-                    ? Finding.ok("reserve", loss.message())
-                    : Finding.warning("reserve", loss.message(), "stardust cluster token  # to add a host"
-                            + (loss.scope().equals("zone") ? " in another zone" : ""))));
+            cluster.losses()
+                    .forEach(loss -> findings.add(
+                            loss.survived()
+                                    ? Finding.ok("reserve", loss.message())
+                                    : Finding.warning(
+                                            "reserve",
+                                            loss.message(),
+                                            "stardust cluster token  # to add a host"
+                                                    + (loss.scope().equals("zone") ? " in another zone" : ""))));
         }
         return findings;
     }

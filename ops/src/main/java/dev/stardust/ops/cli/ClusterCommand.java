@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
             ClusterCommand.Init.class,
             ClusterCommand.Join.class,
             ClusterCommand.Status.class,
-ClusterCheckCommand.class,
+            ClusterCheckCommand.class,
             MaintenanceCommands.Settings.class,
             ClusterAdminCommands.Token.class,
             MetricsTokenCommand.class,

@@ -26,6 +26,7 @@ final class GuestCommandArguments {
             "--runtime",
             "--idle-timeout",
             "--dedup",
+            "--durability",
             "--network-alias",
             "--egress");
 

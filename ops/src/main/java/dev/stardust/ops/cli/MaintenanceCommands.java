@@ -149,10 +149,10 @@ final class MaintenanceCommands {
                                 + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host."
                                 + " network-subnet is the address range of all cluster networks."
                                 + " network-encryption (on, off) encrypts their traffic between the hosts of a cluster with TLS."
- + " lease (7 to 120) is the number of seconds after which a silent host counts as dead."
- + " copies (2 to 9) is the number of hosts that store each chunk."
- + " reserve (off, host, zone) refuses deploys that leave no capacity for the loss of a host or a zone."
- + " scrub (on, off) controls the background check of chunks, scrub-after is its interval in seconds, and scrub-rate is its limit per host in MiB/s.")
+                                + " lease (7 to 120) is the number of seconds after which a silent host counts as dead."
+                                + " copies (2 to 9) is the number of hosts that store each chunk."
+                                + " reserve (off, host, zone) refuses deploys that leave no capacity for the loss of a host or a zone."
+                                + " scrub (on, off) controls the background check of chunks, scrub-after is its interval in seconds, and scrub-rate is its limit per host in MiB/s.")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")

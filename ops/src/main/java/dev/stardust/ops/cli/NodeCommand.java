@@ -26,6 +26,7 @@ import picocli.CommandLine.Mixin;
             NodeCommand.Inspect.class,
             DrainCommand.class,
             HostCommands.Ready.class,
+            NodeShutdownCommand.class,
             HostCommands.Leave.class,
             HostCommands.Remove.class,
             MaintenanceCommands.Label.class

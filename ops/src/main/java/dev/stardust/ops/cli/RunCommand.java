@@ -97,6 +97,13 @@ final class RunCommand implements Callable<Integer> {
     private Boolean dedup;
 
     @Option(
+            names = "--durability",
+            paramLabel = "local|replicated",
+            description =
+                    "With replicated, also store the flushed writes to the VM's own disks on other hosts, so that a failover keeps them (default: local). Must come before IMAGE.")
+    private String durability;
+
+    @Option(
             names = "--cpus",
             paramLabel = "N",
             converter = WholeCpus.class,
@@ -427,6 +434,7 @@ final class RunCommand implements Callable<Integer> {
             vm.put("secureBoot", true);
         }
         put(vm, "dedup", dedup);
+        put(vm, "durability", durability);
         put(vm, "cpus", cpus);
         put(vm, "maxCpus", maxCpus);
         put(vm, "maxMemory", maxMemory);

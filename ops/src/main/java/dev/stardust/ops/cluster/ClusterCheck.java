@@ -1,24 +1,24 @@
 package dev.stardust.ops.cluster;
 
-import java.util.Collections;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.ops.member.StoreChecks;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.UUID;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.ops.resource.Upkeep;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.StoreChecks;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import java.time.Duration;
-import java.util.function.Function;
-import java.util.Comparator;
-import dev.stardust.vm.catalog.Picture;
 
 /** Makes all hosts check their chunks now, and combines the results. */
 record ClusterCheck(Member member) {
@@ -34,25 +34,34 @@ record ClusterCheck(Member member) {
                     .map(host -> check(picture, host, id).toCompletableFuture())
                     .toList();
             return CompletableFuture.allOf(hosts.toArray(CompletableFuture[]::new))
-                    .thenApply(done -> combine(hosts.stream().map(CompletableFuture::join).toList()));
+                    .thenApply(done ->
+                            combine(hosts.stream().map(CompletableFuture::join).toList()));
         });
     }
 
     private CompletionStage<Upkeep.HostCheck> check(Picture picture, String host, String id) {
-        Function<String, Upkeep.HostCheck> unchecked = why -> new Upkeep.HostCheck(picture.hostName(host), 0, 0, 0, 0, 0, List.of(), why);
+        Function<String, Upkeep.HostCheck> unchecked =
+                why -> new Upkeep.HostCheck(picture.hostName(host), 0, 0, 0, 0, 0, List.of(), why);
         if (!picture.living().contains(host)) {
-            return CompletableFuture.completedStage(unchecked.apply("the host " + picture.stateOf(host).words()
-                    + ". Start its node, or run 'stardust node rm " + picture.hostName(host) + "'"));
+            return CompletableFuture.completedStage(
+                    unchecked.apply("the host " + picture.stateOf(host).words()
+                            + ". Start its node, or run 'stardust node rm " + picture.hostName(host) + "'"));
         }
         return POLL.repeatUntil(
                         (StoreChecks.Response response) -> response.result() != null,
-                        () -> StoreChecks.ask(member, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
-                .handle((response, failure) -> failure == null ? response.result() : unchecked.apply(Causes.text(failure)));
+                        () -> StoreChecks.ask(
+                                member, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
+                .handle((response, failure) ->
+                        failure == null ? response.result() : unchecked.apply(Causes.text(failure)));
     }
 
     private Upkeep.Check combine(List<Upkeep.HostCheck> hosts) {
         Picture picture = member.catalog().now();
-        List<String> lost = hosts.stream().flatMap(host -> host.lost().stream()).distinct().sorted().toList();
+        List<String> lost = hosts.stream()
+                .flatMap(host -> host.lost().stream())
+                .distinct()
+                .sorted()
+                .toList();
         return new Upkeep.Check(
                 hosts,
                 lost,

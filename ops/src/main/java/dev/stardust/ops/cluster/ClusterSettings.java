@@ -12,7 +12,6 @@ import dev.stardust.ops.resource.Upkeep.Setting;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.CpuBaseline;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;

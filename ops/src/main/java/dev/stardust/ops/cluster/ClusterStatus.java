@@ -1,18 +1,17 @@
 package dev.stardust.ops.cluster;
 
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
+import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -23,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Reports the cluster's leader, size and replication progress. */
 public record ClusterStatus(Supplier<Member> node) {
@@ -61,7 +61,8 @@ public record ClusterStatus(Supplier<Member> node) {
                     ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
                             .orElse(null),
                     picture.full().stream().map(picture::hostName).sorted().toList(),
-                    switching(member, picture), losses(picture, member.registry().voters()));
+                    switching(member, picture),
+                    losses(picture, member.registry().voters()));
         });
     }
 
@@ -70,19 +71,23 @@ public record ClusterStatus(Supplier<Member> node) {
         boolean protects = picture.vms().values().stream().anyMatch(VmEntry::failsOver);
         return Stream.of(LossPlan.Scope.values())
                 .filter(scope -> hasZones || scope == LossPlan.Scope.HOST)
-                .map(scope -> loss(picture, scope, protects ? LossPlan.holdingMajority(picture, scope, voters) : Optional.empty()))
+                .map(scope -> loss(
+                        picture, scope, protects ? LossPlan.holdingMajority(picture, scope, voters) : Optional.empty()))
                 .toList();
     }
 
     private static Nodes.Loss loss(Picture picture, LossPlan.Scope scope, Optional<String> majority) {
-        Optional<LossPlan.Shortfall> worst = LossPlan.of(picture, scope).stream().findFirst();
+        Optional<LossPlan.Shortfall> worst =
+                LossPlan.of(picture, scope).stream().findFirst();
         return new Nodes.Loss(
                 scope.label(),
                 worst.isEmpty() && majority.isEmpty(),
                 worst.map(LossPlan.Shortfall::vms).orElse(List.of()),
-                majority.map(lost -> "the loss of " + lost + " would leave no majority of the voters, so no VM would fail over")
+                majority.map(lost -> "the loss of " + lost
+                                + " would leave no majority of the voters, so no VM would fail over")
                         .or(() -> worst.map(LossPlan.Shortfall::text))
-                        .orElse("the loss of any one " + scope.label() + " would leave capacity for all VMs that can fail over"));
+                        .orElse("the loss of any one " + scope.label()
+                                + " would leave capacity for all VMs that can fail over"));
     }
 
     /** Returns the hosts that still accept plain text, or null unless a switch to TLS is unfinished. */

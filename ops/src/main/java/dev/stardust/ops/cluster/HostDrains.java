@@ -1,6 +1,5 @@
 package dev.stardust.ops.cluster;
 
-import dev.stardust.scheduler.actor.DrainSurvey;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -9,6 +8,7 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
 import dev.stardust.ops.vm.MigrationClient;
+import dev.stardust.scheduler.actor.DrainSurvey;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.catalog.DrainEntry;
@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ShutdownEntry;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -46,7 +47,13 @@ public record HostDrains(Supplier<Member> node) {
                     DrainEntry drain = allowRestart ? timed.allowingRestart() : timed;
                     return new Change<>(
                             List.of(picture.unchanged(Kind.HOSTS, host), picture.unchanged(Kind.DRAINS, host)),
-                            List.of(Kind.DRAINS.put(host, drain)),
+                            Stream.concat(
+                                            Stream.of(Kind.DRAINS.put(host, drain)),
+                                            // The drain now outlasts a shutdown.
+                                            picture.find(Kind.SHUTDOWNS, host).stream()
+                                                    .map(entry -> Kind.SHUTDOWNS.put(
+                                                            host, new ShutdownEntry(false, entry.stopped()))))
+                                    .toList(),
                             name);
                 })
                 .thenCompose(this::draining);
@@ -58,7 +65,11 @@ public record HostDrains(Supplier<Member> node) {
                 .change(
                         "cancelling the drain of " + name,
                         picture -> new Change<>(
-                                List.of(), List.of(Kind.DRAINS.delete(picture.hostNamed(name))), new Named(name)));
+                                List.of(),
+                                Stream.of(Kind.DRAINS, Kind.SHUTDOWNS)
+                                        .map(kind -> kind.delete(picture.hostNamed(name)))
+                                        .toList(),
+                                new Named(name)));
     }
 
     public CompletionStage<Drain> draining(String name) {
@@ -82,7 +93,8 @@ public record HostDrains(Supplier<Member> node) {
                     .exceptionally(silent -> Map.of())
                     .thenCombine(
                             DrainSurvey.disruptions(picture, member.hostDesk(), host),
-                            (views, limits) -> new DrainPlan(picture, host, drain, views, System.currentTimeMillis()).within(limits))
+                            (views, limits) -> new DrainPlan(picture, host, drain, views, System.currentTimeMillis())
+                                    .within(limits))
                     .thenCompose(plan -> {
                         return all(plan.vms().stream().map(step -> describe(picture, host, plan, step)))
                                 .thenCombine(

@@ -1,18 +1,22 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
+import dev.stardust.ops.input.Names;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
+import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Removes hosts from the cluster, one at a time. */
+/** Removes hosts from the cluster, one at a time, and prepares this host for a shutdown. */
 public record HostRemoval(Settings settings, Supplier<Member> node, JobTracker jobs) {
     public CompletionStage<Nodes.Removed> remove(String host, boolean force) {
         Member member = node.get();
@@ -20,6 +24,16 @@ public record HostRemoval(Settings settings, Supplier<Member> node, JobTracker j
             Departures.Held lost = new Departures(member).remove(host, force);
             return new Nodes.Removed(host, lost.vms(), lost.volumes());
         });
+    }
+
+    public CompletionStage<Nodes.Shutdown> shutDown(String seconds) {
+        if (!seconds.matches("[1-9][0-9]{0,4}")) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "the timeout must be from 1 to 99999 seconds, not '" + Names.printable(seconds) + "'");
+        }
+        Member member = node.get();
+        return jobs.run(() -> member.shutdown().run(Duration.ofSeconds(Long.parseLong(seconds))));
     }
 
     /** Removes this node's own host. */

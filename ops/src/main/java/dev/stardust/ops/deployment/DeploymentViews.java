@@ -1,6 +1,5 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Limits;
@@ -9,8 +8,8 @@ import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;

@@ -1,22 +1,22 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.ReplicaEntry;
-import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.cluster.registry.RegistryState;
-import java.util.TreeSet;
-import java.util.NavigableSet;
 import dev.stardust.vm.actor.LocalRoots;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
-import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.Optional;
-import java.util.stream.Stream;
+import dev.stardust.vm.catalog.TierPin;
 import java.io.IOException;
 import java.time.Duration;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /** Gathers the roots for a check of this host's chunks, and names their owners for users. Calls block. */
 record CheckRoots(Member member) {
@@ -46,7 +46,9 @@ record CheckRoots(Member member) {
         member.registry().current().toCompletableFuture().join().under("").forEach(roots::add);
         Picture picture = member.catalog().now();
         for (String host : picture.living()) {
-            if (picture.find(Kind.HOSTS, host).filter(entry -> entry.level() >= HostEntry.RESILIENCE_LEVEL).isPresent()) {
+            if (picture.find(Kind.HOSTS, host)
+                    .filter(entry -> entry.level() >= HostEntry.RESILIENCE_LEVEL)
+                    .isPresent()) {
                 addRootsOf(host, roots);
             }
         }
@@ -57,7 +59,8 @@ record CheckRoots(Member member) {
         String after = "";
         for (boolean more = true; more; ) {
             String from = after;
-            StoreChecks.Response page = StoreChecks.ask(member, host, TIMEOUT, replyTo -> new StoreChecks.Query(null, from, replyTo))
+            StoreChecks.Response page = StoreChecks.ask(
+                            member, host, TIMEOUT, replyTo -> new StoreChecks.Query(null, from, replyTo))
                     .toCompletableFuture()
                     .join();
             for (String line : page.roots()) {
@@ -84,7 +87,8 @@ record CheckRoots(Member member) {
         RegistryState state = member.registry().now();
         Roots roots = new Roots();
         LocalRoots.addTo(roots, member.settings().data());
-        Stream<String> arriving = picture.index().moving().stream().filter(vm -> picture.goingTo(vm).equals(Optional.of(self)));
+        Stream<String> arriving = picture.index().moving().stream()
+                .filter(vm -> picture.goingTo(vm).equals(Optional.of(self)));
         Stream.of(
                         Stream.concat(picture.index().vmsOn(self).stream(), arriving)
                                 .flatMap(vm -> Stream.of(Kind.VMS.key(vm), Kind.MEMORIES.key(vm))),
@@ -116,10 +120,11 @@ record CheckRoots(Member member) {
         if (parts.length == 1) {
             return Optional.of(owner);
         }
-        String kind = owner.startsWith(Kind.REPLICAS.key(ReplicaEntry.OF_DISKS)) ? "VM" : KINDS.get(parts[0]);
-        String name = parts[1].replace(ReplicaEntry.OF_DISKS, "");
+        String kind = owner.startsWith(Kind.REPLICAS.key(DiskReplicas.PREFIX)) ? "VM" : KINDS.get(parts[0]);
+        String name = parts[1].replace(DiskReplicas.PREFIX, "");
         // The names of images and snapshots may contain slashes.
         return Optional.ofNullable(kind)
-                .map(known -> known + " " + (Set.of("VM", "volume", "deployment").contains(known) ? name.split("/", 2)[0] : name));
+                .map(known -> known + " "
+                        + (Set.of("VM", "volume", "deployment").contains(known) ? name.split("/", 2)[0] : name));
     }
 }

@@ -56,7 +56,8 @@ final class ChunkReplicator implements AutoCloseable {
      * @param bytesPerSecond the bandwidth limit; 0 disables re-replication
      * @param removing the lock that is held while surplus chunks are removed
      */
-    ChunkReplicator(String host, Registry registry, Catalog catalog, ChunkNode chunks, long bytesPerSecond, Object removing) {
+    ChunkReplicator(
+            String host, Registry registry, Catalog catalog, ChunkNode chunks, long bytesPerSecond, Object removing) {
         this.removing = removing;
         this.host = host;
         this.catalog = catalog;

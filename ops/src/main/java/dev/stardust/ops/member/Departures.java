@@ -314,7 +314,15 @@ public record Departures(Member member) {
         List<Op> ops = new ArrayList<>(List.of(new Op.LeaseEnd(LeaseKeeper.leaseOf(host), "given back")));
         picture.find(Kind.HOSTS, host)
                 .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));
-        Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.RECLAIMS)
+        Stream.of(
+                        Kind.HOSTS,
+                        Kind.STOPPED,
+                        Kind.DRAINS,
+                        Kind.SHUTDOWNS,
+                        Kind.COPIES,
+                        Kind.LABELS,
+                        Kind.FENCED,
+                        Kind.RECLAIMS)
                 .forEach(kind -> ops.add(kind.delete(host)));
         ops.add(new Op.Delete(KeyEntries.of(host)));
         LeftBehind.vmsOn(picture, host).forEach(vm -> ops.add(Kind.LEFT_BEHIND.delete(LeftBehind.name(host, vm))));

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -11,10 +10,13 @@ import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.ShutdownEntry;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -75,33 +77,36 @@ final class HostLease {
         String bootId = UUID.randomUUID().toString();
         long ttlMs = ClusterSetting.leaseLength(registry.now()).ttlMs();
         validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(ttlMs);
-        List<Op> register = List.of(
+        List<Op> register = new ArrayList<>(
+                ShutdownEntry.end(Components.await("reading the cluster state", catalog.current()), hostId));
+        register.addAll(List.of(
                 Kind.HOSTS.put(hostId, entry),
                 Kind.STOPPED.delete(hostId),
                 Kind.FENCED.put(hostId, false),
                 Kind.COPIES.put(hostId, catalog.now().find(Kind.COPIES, hostId).orElse(ChunkReplicator.NONE)),
                 new Op.LeaseRenew(LeaseKeeper.leaseOf(hostId), ttlMs),
-                new Op.Put(LeaseKeeper.aliveKey(hostId), bootId, LeaseKeeper.leaseOf(hostId)));
+                new Op.Put(LeaseKeeper.aliveKey(hostId), bootId, LeaseKeeper.leaseOf(hostId))));
         Components.await(
                 "registering the host in the cluster state",
                 new HostNames(catalog).take(entry.name(), hostId, register));
-        keeper = LeaseKeeper.start(registry, hostId, bootId, ClusterSetting::leaseLength, Fence::nowNs, new LeaseListener() {
-            @Override
-            public void confirmedUntil(long untilNs) {
-                validUntilNs = untilNs;
-                Measurements.count(Measurements.Counted.LEASE_RENEWALS, 1);
-                if (fence != null) {
-                    fence.confirmedUntil(untilNs);
-                }
-            }
+        keeper = LeaseKeeper.start(
+                registry, hostId, bootId, ClusterSetting::leaseLength, Fence::nowNs, new LeaseListener() {
+                    @Override
+                    public void confirmedUntil(long untilNs) {
+                        validUntilNs = untilNs;
+                        Measurements.count(Measurements.Counted.LEASE_RENEWALS, 1);
+                        if (fence != null) {
+                            fence.confirmedUntil(untilNs);
+                        }
+                    }
 
-            @Override
-            public void lost() {
-                Measurements.count(Measurements.Counted.LEASE_LOSSES, 1);
-                LOG.warn(
-                        "this host was taken for dead because its lease expired; its VMs that cannot fail over keep running");
-            }
-        });
+                    @Override
+                    public void lost() {
+                        Measurements.count(Measurements.Counted.LEASE_LOSSES, 1);
+                        LOG.warn(
+                                "this host was taken for dead because its lease expired; its VMs that cannot fail over keep running");
+                    }
+                });
     }
 
     /** Adds this host to the hash ring, so that it receives its share of the chunks. */

@@ -1,9 +1,8 @@
 package dev.stardust.ops.member;
 
-import java.util.Set;
-import dev.stardust.chunk.chunk.ChunkId;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkMover;
@@ -29,6 +28,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;

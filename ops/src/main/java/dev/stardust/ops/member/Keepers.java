@@ -7,6 +7,7 @@ import dev.stardust.scheduler.collect.Collector;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.scheduler.host.Caretaker;
 import dev.stardust.scheduler.host.Fence;
+import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.Workers;
@@ -60,12 +61,16 @@ public final class Keepers implements AutoCloseable {
                 member.catalog(),
                 member.hostDesk(),
                 events,
-                vm -> member.withFiles(() -> disks.afterFailover(vm))));
+                vm -> member.withFiles(() -> member.replicas()
+                        .disks()
+                        .restored(member.catalog().now(), vm)
+                        .map(replicated -> FailoverPlan.onSavedDisks(vm, replicated))
+                        .orElseGet(() -> disks.afterFailover(vm)))));
         collector = new Collector(
                 member.registry(), member.catalog(), member.hosts(), events, collection, member.buckets());
         components.add(collector);
         components.add(new RingReconciler(member.registry(), member.catalog(), member.chunks()));
-components.add(new VoterReconciler(member.registry(), member.catalog(), events));
+        components.add(new VoterReconciler(member.registry(), member.catalog(), events));
     }
 
     public EventLog events() {

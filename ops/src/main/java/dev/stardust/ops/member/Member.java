@@ -25,6 +25,7 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.MigrationTag;
+import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -74,6 +75,7 @@ public final class Member implements AutoCloseable {
     private final Catalog catalog;
     private final Hosts hosts;
     private final HostLease lease;
+    private final HostShutdown shutdown = new HostShutdown(this);
     private final Object chunkPlacement = new Object();
     private final CompletableFuture<Void> left = new CompletableFuture<>();
     private ClusterKeyStore keys;
@@ -171,7 +173,7 @@ public final class Member implements AutoCloseable {
         vms.startClusterNetwork();
         keepers.startBeforeActors(registry, chunks(), data);
         checks = new StoreChecks(this);
-NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
+        NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
                 self,
                 () -> directory.seedNodes(hostId, self),
@@ -180,7 +182,8 @@ NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
                 guardian::create,
                 credentials));
         components.add(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
-        components.add(new ChunkReplicator(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20, chunkPlacement));
+        components.add(new ChunkReplicator(
+                hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20, chunkPlacement));
         components.add(new DiskSpaceMonitor(
                 hostId,
                 registry,
@@ -190,7 +193,7 @@ NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         imageLoader = components.add(new ImageLoader(this));
         ImageServer.start(settings).ifPresent(components::add);
         storage.tiers().start();
-components.add(checks).start();
+        components.add(checks).start();
         guardian.awaitInventory();
         memoryRuntime.start(components);
     }
@@ -276,6 +279,15 @@ components.add(checks).start();
     /** Internal: not part of the supported API. */
     public StoreChecks checks() {
         return checks;
+    }
+
+    Replicas replicas() {
+        return vms.replicas();
+    }
+
+    /** Internal: not part of the supported API. */
+    public HostShutdown shutdown() {
+        return shutdown;
     }
 
     HostLease lease() {

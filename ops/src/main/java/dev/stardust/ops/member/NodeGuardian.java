@@ -70,7 +70,7 @@ final class NodeGuardian {
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
             context.spawn(TierQueries.create(member), TierQueries.NAME);
             context.spawn(member.checks().behavior(), StoreChecks.NAME);
-member.memoryRuntime().spawn(context, host);
+            member.memoryRuntime().spawn(context, host);
             machineEvents.to(host, migrations);
             vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {

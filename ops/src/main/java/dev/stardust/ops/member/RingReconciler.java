@@ -1,17 +1,17 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.cluster.ring.RingMembership;
-import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import java.util.Map;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.ring.RingMembership;
+import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Picture;
+import java.util.Map;
 
 /** Keeps the hash ring in line with the cluster setting {@code copies} and the hosts' zones, on the leader. */
 final class RingReconciler implements AutoCloseable {
@@ -22,8 +22,12 @@ final class RingReconciler implements AutoCloseable {
     RingReconciler(Registry registry, Catalog catalog, ChunkNode chunks) {
         lane.every(POLL_MS, "updating the placement of chunks", () -> {
             Picture picture = catalog.now();
-            if (registry.leaderTerm().isPresent() && !isCurrent(chunks.currentRing().snapshot(), picture)) {
-                new RingMembership(registry).store(copies(picture), zones(picture)).toCompletableFuture().join();
+            if (registry.leaderTerm().isPresent()
+                    && !isCurrent(chunks.currentRing().snapshot(), picture)) {
+                new RingMembership(registry)
+                        .store(copies(picture), zones(picture))
+                        .toCompletableFuture()
+                        .join();
             }
         });
     }

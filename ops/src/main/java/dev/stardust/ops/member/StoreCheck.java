@@ -1,22 +1,22 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.metrics.Measurements;
-import dev.stardust.vm.catalog.Roots;
-import dev.stardust.cluster.protocol.Causes;
-import java.util.concurrent.CompletionException;
-import java.io.InterruptedIOException;
-import dev.stardust.chunk.store.ScrubReport;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.ops.resource.Upkeep;
-import dev.stardust.scheduler.collect.ChunkAudit;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Pace;
+import dev.stardust.chunk.store.ScrubReport;
+import dev.stardust.cluster.metrics.Measurements;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.scheduler.collect.ChunkAudit;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Roots;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.io.IOException;
-import java.util.HashSet;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Kind;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 
 /** One check of this host's chunks: it reads them, restores the damaged and missing ones, and removes the surplus. */
 final class StoreCheck {

@@ -1,34 +1,34 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.cluster.ring.HashRing;
-import dev.stardust.cluster.protocol.Causes;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.chunk.file.SealedJson;
-import java.util.LinkedHashMap;
 import dev.stardust.cluster.background.Background;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.LoggerFactory;
-import org.apache.pekko.actor.typed.Behavior;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.ops.resource.Upkeep;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.background.Lane;
-import org.slf4j.Logger;
-import org.apache.pekko.actor.typed.ActorRef;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.function.Function;
 import java.util.ArrayList;
-import dev.stardust.vm.catalog.Picture;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs the checks of this host's chunks, in the background and on request, one at a time. Its actor is {@code
@@ -111,13 +111,18 @@ public final class StoreChecks implements AutoCloseable {
     }
 
     /** Sends a request to a host. The stage fails with the host's error. */
-    public static CompletionStage<Response> ask(Member member, String host, Duration timeout, Function<ActorRef<Response>, Query> query) {
-        return member.hosts().ask(host, NAME, timeout, "checking the chunks", query).thenApply(response -> {
-            if (response.error() != null) {
-                throw new ClusterException(ErrorCode.REFUSED, "host " + member.catalog().now().hostName(host) + ": " + response.error());
-            }
-            return response;
-        });
+    public static CompletionStage<Response> ask(
+            Member member, String host, Duration timeout, Function<ActorRef<Response>, Query> query) {
+        return member.hosts()
+                .ask(host, NAME, timeout, "checking the chunks", query)
+                .thenApply(response -> {
+                    if (response.error() != null) {
+                        throw new ClusterException(
+                                ErrorCode.REFUSED,
+                                "host " + member.catalog().now().hostName(host) + ": " + response.error());
+                    }
+                    return response;
+                });
     }
 
     Behavior<Query> behavior() {
@@ -136,7 +141,10 @@ public final class StoreChecks implements AutoCloseable {
             if (requested.size() == REMEMBERED) {
                 requested.remove(requested.keySet().iterator().next());
             }
-            requested.put(id, CompletableFuture.supplyAsync(() -> FileWork.done(() -> check(new StoreCheck(member, 0), 0)), lane));
+            requested.put(
+                    id,
+                    CompletableFuture.supplyAsync(
+                            () -> FileWork.done(() -> check(new StoreCheck(member, 0), 0)), lane));
             cancelBackground();
         }
         return requested.get(id);
@@ -154,7 +162,9 @@ public final class StoreChecks implements AutoCloseable {
         Picture picture = member.catalog().now();
         long nowMs = System.currentTimeMillis();
         long afterMs = ClusterSetting.SCRUB_AFTER.ms(picture);
-        if (ClusterSetting.SCRUB.isOn(picture) && nowMs >= retryAtMs && Math.abs(nowMs - progress.finishedMs()) >= afterMs) {
+        if (ClusterSetting.SCRUB.isOn(picture)
+                && nowMs >= retryAtMs
+                && Math.abs(nowMs - progress.finishedMs()) >= afterMs) {
             newBackground(picture).ifPresent(check -> {
                 try {
                     check(check, progress.nextSegment());
@@ -195,7 +205,8 @@ public final class StoreChecks implements AutoCloseable {
         if (result.problem().isEmpty()) {
             save(new Progress(System.currentTimeMillis(), 0, result.lost().size()));
         } else if (!result.lost().isEmpty()) {
-            save(new Progress(progress.finishedMs(), progress.nextSegment(), result.lost().size()));
+            save(new Progress(
+                    progress.finishedMs(), progress.nextSegment(), result.lost().size()));
         }
         report(result);
         return result;
@@ -204,7 +215,8 @@ public final class StoreChecks implements AutoCloseable {
     private void report(Upkeep.HostCheck result) {
         List<String> findings = new ArrayList<>();
         if (result.damaged() + result.restored() > 0) {
-            findings.add("found " + result.damaged() + " damaged chunks, and restored " + result.restored() + " copies");
+            findings.add(
+                    "found " + result.damaged() + " damaged chunks, and restored " + result.restored() + " copies");
         }
         if (result.surplusBytes() > 0) {
             findings.add("removed " + (result.surplusBytes() >> 10) + " KiB of surplus copies");
@@ -216,7 +228,8 @@ public final class StoreChecks implements AutoCloseable {
         if (!result.problem().isEmpty() && !lane.isShutdown()) {
             findings.add("is incomplete: " + result.problem());
         }
-        findings.forEach(finding -> member.keepers().events().add("host", result.host(), "the check of its chunks " + finding));
+        findings.forEach(
+                finding -> member.keepers().events().add("host", result.host(), "the check of its chunks " + finding));
     }
 
     private Path file() {

@@ -1,21 +1,20 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.store.ChunkMover;
-import dev.stardust.chunk.ring.CopyPass;
-import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.util.function.BooleanSupplier;
-import java.util.function.LongPredicate;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.chunk.store.ChunkMover;
 import dev.stardust.cluster.ring.HashRing;
-import java.util.List;
-import java.util.Set;
+import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.util.HashSet;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Kind;
-
+import java.util.List;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import org.agrona.collections.LongHashSet;
 
 /** Removes the chunks that belong on other hosts, once those hosts have verified their copies. Calls block. */
@@ -45,7 +44,8 @@ record SurplusChunks(Member member, long bytesPerSecond) {
     long remove(LongPredicate spared, BooleanSupplier cancelled) throws IOException {
         ChunkNode chunks = member.chunks();
         HashRing ring = chunks.currentRing();
-        if (ring.members().size() <= ring.snapshot().replication() || !isSettled(ring, member.catalog().now())) {
+        if (ring.members().size() <= ring.snapshot().replication()
+                || !isSettled(ring, member.catalog().now())) {
             return 0;
         }
         CopyPass pass = new CopyPass(chunks, ring, ring.members(), bytesPerSecond);
@@ -54,11 +54,13 @@ record SurplusChunks(Member member, long bytesPerSecond) {
         for (int segment : member.store().segmentNumbers()) {
             List<ChunkId> ids = member.store().chunksIn(segment);
             for (int from = 0; from < ids.size() && !cancelled.getAsBoolean(); from += BATCH) {
-                List<ChunkId> surplus = pass.verifiedSurplus(inUse.without(ids.subList(from, Math.min(ids.size(), from + BATCH)).stream()
-                        .filter(id -> !spared.test(ChunkMover.fingerprint(id)))
-                        .toList()));
+                List<ChunkId> surplus = pass.verifiedSurplus(
+                        inUse.without(ids.subList(from, Math.min(ids.size(), from + BATCH)).stream()
+                                .filter(id -> !spared.test(ChunkMover.fingerprint(id)))
+                                .toList()));
                 synchronized (member.chunkPlacement()) {
-                    if (chunks.currentRing().epoch() != ring.epoch() || !isSettled(ring, member.catalog().now())) {
+                    if (chunks.currentRing().epoch() != ring.epoch()
+                            || !isSettled(ring, member.catalog().now())) {
                         return freed;
                     }
                     List<ChunkId> unused = inUse.without(surplus);
@@ -89,7 +91,9 @@ record SurplusChunks(Member member, long bytesPerSecond) {
                     }
                 });
             }
-            return ids.stream().filter(id -> !fingerprints.contains(ChunkMover.fingerprint(id))).toList();
+            return ids.stream()
+                    .filter(id -> !fingerprints.contains(ChunkMover.fingerprint(id)))
+                    .toList();
         }
     }
 }

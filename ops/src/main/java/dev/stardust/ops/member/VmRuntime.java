@@ -181,7 +181,10 @@ final class VmRuntime {
                 hostId, settings.data(), member.catalog(), storage.chunks(), member.keys(), keepers.events())));
         vmHost.services().enable(memories);
         storage.machineEvents().onMemorySaved(memories::saved);
-        vmHost.lookedAfterBy(new CatalogCare(hostId, member.catalog(), keepers.fence(), keepers.events()), replicas);
+        vmHost.lookedAfterBy(
+                new CatalogCare(
+                        hostId, member.catalog(), keepers.fence(), keepers.events(), member.shutdown()::isUnderWay),
+                replicas);
         hypervisors.kvm().timeoutWarning().ifPresent(warning -> keepers.events().add("cluster", "", warning));
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
@@ -208,6 +211,10 @@ final class VmRuntime {
 
     Workers workers() {
         return workers;
+    }
+
+    Replicas replicas() {
+        return replicas;
     }
 
     Hypervisors hypervisors() {

@@ -1,16 +1,16 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.cluster.registry.RaftSettings;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.scheduler.placement.VoterPlan;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.scheduler.placement.VoterPlan;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.HashMap;
 import java.util.List;
@@ -71,7 +71,9 @@ final class VoterReconciler implements AutoCloseable {
         long nowNs = System.nanoTime();
         for (String host : dead) {
             long deadMs = TimeUnit.NANOSECONDS.toMillis(nowNs - deadSinceNs.computeIfAbsent(host, first -> nowNs));
-            List<String> heirs = VoterPlan.heirOf(host, registry.voters(), listeners(picture), HostLabels.zones(picture)).stream().toList();
+            List<String> heirs =
+                    VoterPlan.heirOf(host, registry.voters(), listeners(picture), HostLabels.zones(picture)).stream()
+                            .toList();
             if (deadMs >= ClusterSetting.VOTER_AFTER.ms(picture)
                     && registry.leaderTerm().isPresent()
                     && !heirs.isEmpty()
@@ -92,20 +94,34 @@ final class VoterReconciler implements AutoCloseable {
     /** A new voter restarts its Raft server, so votes move one at a time, and only while all voters are alive. */
     private void spreadVoters(Picture picture) {
         List<String> voters = registry.voters();
-        if (registry.leaderTerm().isEmpty() || !picture.living().containsAll(voters) || System.nanoTime() - nextSwapNs < 0) {
+        if (registry.leaderTerm().isEmpty()
+                || !picture.living().containsAll(voters)
+                || System.nanoTime() - nextSwapNs < 0) {
             return;
         }
-        List<String> heirs = listeners(picture).stream().filter(host -> picture.find(Kind.DRAINS, host).isEmpty()).toList();
-        VoterPlan.next(voters, heirs, HostLabels.zones(picture), registry.leader().orElse("")).ifPresent(swap -> {
-            try {
-                if (registry.replaceVoter(swap.voter(), List.of(swap.heir())).toCompletableFuture().join()) {
-                    events.add("host", picture.hostName(swap.heir()),
-                            "is now a voter instead of " + picture.hostName(swap.voter()) + ", to spread the voters over the zones");
-                }
-            } finally {
-                nextSwapNs = System.nanoTime() + SWAP_INTERVAL_NS;
-            }
-        });
+        List<String> heirs = listeners(picture).stream()
+                .filter(host -> picture.find(Kind.DRAINS, host).isEmpty())
+                .toList();
+        VoterPlan.next(
+                        voters,
+                        heirs,
+                        HostLabels.zones(picture),
+                        registry.leader().orElse(""))
+                .ifPresent(swap -> {
+                    try {
+                        if (registry.replaceVoter(swap.voter(), List.of(swap.heir()))
+                                .toCompletableFuture()
+                                .join()) {
+                            events.add(
+                                    "host",
+                                    picture.hostName(swap.heir()),
+                                    "is now a voter instead of " + picture.hostName(swap.voter())
+                                            + ", to spread the voters over the zones");
+                        }
+                    } finally {
+                        nextSwapNs = System.nanoTime() + SWAP_INTERVAL_NS;
+                    }
+                });
     }
 
     @Override

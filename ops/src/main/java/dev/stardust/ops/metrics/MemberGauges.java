@@ -1,17 +1,17 @@
 package dev.stardust.ops.metrics;
 
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.ops.member.StoreChecks;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.ops.member.BackupSchedule;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
+import dev.stardust.ops.member.StoreChecks;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
@@ -165,9 +165,18 @@ final class MemberGauges {
         replication(member, stats.chunks(), out);
         Picture picture = member.catalog().now();
         StoreChecks.Progress check = member.checks().progress();
-        out.add("check_age_seconds", "The time since the last complete check of this host's chunks.", (System.currentTimeMillis() - check.finishedMs()) / 1e3);
-        out.add("check_interval_seconds", "The interval of background checks; 0 if they are off.", ClusterSetting.SCRUB.isOn(picture) ? ClusterSetting.SCRUB_AFTER.ms(picture) / 1e3 : 0);
-        out.add("check_lost_objects", "The objects with lost chunks that this host's last check found.", check.lostObjects());
+        out.add(
+                "check_age_seconds",
+                "The time since the last complete check of this host's chunks.",
+                (System.currentTimeMillis() - check.finishedMs()) / 1e3);
+        out.add(
+                "check_interval_seconds",
+                "The interval of background checks; 0 if they are off.",
+                ClusterSetting.SCRUB.isOn(picture) ? ClusterSetting.SCRUB_AFTER.ms(picture) / 1e3 : 0);
+        out.add(
+                "check_lost_objects",
+                "The objects with lost chunks that this host's last check found.",
+                check.lostObjects());
     }
 
     static void tiers(Member member, Samples out) {

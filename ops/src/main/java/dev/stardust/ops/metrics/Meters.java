@@ -108,7 +108,8 @@ final class Meters {
                     case FAILOVERS -> total("vm_failovers", "VMs of dead hosts that this node reassigned.");
                     case MIGRATION_BYTES -> total("migration_sent_bytes", "Bytes sent in completed copy rounds.");
                     case DAMAGED_CHUNKS -> total("store_damaged_chunks", "Damaged chunks found on this host.");
-case RESTORED_CHUNKS -> total("store_restored_chunks", "Damaged or missing copies that checks have fetched again.");
+                    case RESTORED_CHUNKS ->
+                        total("store_restored_chunks", "Damaged or missing copies that checks have fetched again.");
                 };
         return builder.register(registry);
     }

@@ -66,6 +66,16 @@ public final class Nodes {
     /** The value of {@link Cluster#leader} when the responding node knows no leader. */
     public static final String NO_LEADER = "none";
 
+    public static final Operation<Void, Shutdown> SHUTDOWN = Operation.post(
+                    "/node/shutdown",
+                    Void.class,
+                    Shutdown.class,
+                    "Prepare this node's host for a reboot: move its running VMs away, and shut down the others within ?seconds= (default: 240).")
+            .withParameter("seconds", Integer.class)
+            .asJob()
+            .withoutQuorum()
+            .withoutGcHold();
+
     private Nodes() {}
 
     /**
@@ -259,8 +269,41 @@ public final class Nodes {
             List<Switching> switching,
             List<Loss> losses) {
         /** Creates the response of a version that does not report the reserve. */
-        public Cluster(String uuid, String leader, long term, int hosts, int alive, int vms, int images, long chunks, long storedBytes, Long ringEpoch, Integer replication, List<Copying> copying, Boolean tls, SingleCopies singleCopies, List<String> full, List<Switching> switching) {
-            this(uuid, leader, term, hosts, alive, vms, images, chunks, storedBytes, ringEpoch, replication, copying, tls, singleCopies, full, switching, null);
+        public Cluster(
+                String uuid,
+                String leader,
+                long term,
+                int hosts,
+                int alive,
+                int vms,
+                int images,
+                long chunks,
+                long storedBytes,
+                Long ringEpoch,
+                Integer replication,
+                List<Copying> copying,
+                Boolean tls,
+                SingleCopies singleCopies,
+                List<String> full,
+                List<Switching> switching) {
+            this(
+                    uuid,
+                    leader,
+                    term,
+                    hosts,
+                    alive,
+                    vms,
+                    images,
+                    chunks,
+                    storedBytes,
+                    ringEpoch,
+                    replication,
+                    copying,
+                    tls,
+                    singleCopies,
+                    full,
+                    switching,
+                    null);
         }
 
         /** Creates the response of a version that reports neither full disks nor TLS stages. */
@@ -365,7 +408,17 @@ public final class Nodes {
      * @param survived whether all of them would restart elsewhere
      * @param stranded the VMs that would find no capacity
      */
-    public record Loss(@OneOf({"host", "zone"}) String scope, boolean survived, List<String> stranded, String message) {}
+    public record Loss(
+            @OneOf({"host", "zone"}) String scope, boolean survived, List<String> stranded, String message) {}
+
+    /**
+     * What has happened to the running VMs of a host that is ready to reboot or power off.
+     *
+     * @param stopped the VMs that have shut down
+     * @param killed the VMs that did not shut down in time
+     * @param failingOver the VMs among both that start on another host once the node has stopped, if there is capacity
+     */
+    public record Shutdown(List<String> moved, List<String> stopped, List<String> killed, List<String> failingOver) {}
 
     /**
      * One row in the list of a cluster's hosts.

@@ -170,7 +170,15 @@ public final class Upkeep {
      * @param lost up to 500 objects with lost chunks
      * @param problem why the check is incomplete, or empty
      */
-    public record HostCheck(String host, long readBytes, long damaged, long restored, long surplusBytes, long lostChunks, List<String> lost, String problem) {}
+    public record HostCheck(
+            String host,
+            long readBytes,
+            long damaged,
+            long restored,
+            long surplusBytes,
+            long lostChunks,
+            List<String> lost,
+            String problem) {}
 
     /**
      * A cluster setting and its value.

@@ -10,6 +10,7 @@ import java.util.Map;
  * @param secrets the host file of each secret, not its content
  * @param readOnly whether the root file system is read-only
  * @param optionalDevices the setting of each optional device, such as {@code rng}
+ * @param durability that of the VM's own disks
  * @param requestedHypervisor the hypervisor or runtime that the VM needs
  * @param pinnedHost the host that the VM must run on
  */
@@ -31,6 +32,7 @@ public record VmSettings(
         List<Network> networks,
         Map<String, String> optionalDevices,
         Boolean dedup,
+        @OneOf({"replicated"}) String durability,
         @OneOf({"strict"}) String isolation,
         String requestedHypervisor,
         String pinnedHost,

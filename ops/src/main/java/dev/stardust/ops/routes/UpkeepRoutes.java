@@ -19,7 +19,7 @@ record UpkeepRoutes(Rebalancer rebalancer, StorageService storage, ClusterSettin
                 .on(Upkeep.REBALANCE, call -> rebalancer.rebalance(call.is("force"), call.job()))
                 .on(Upkeep.PRUNE, call -> storage.prune(call.is("boots")))
                 .on(Upkeep.CHECK, call -> storage.check())
-.on(Upkeep.SETTINGS, call -> settings.settings())
+                .on(Upkeep.SETTINGS, call -> settings.settings())
                 .on(
                         Upkeep.SET,
                         call -> settings.set(

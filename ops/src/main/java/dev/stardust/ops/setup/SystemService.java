@@ -7,8 +7,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The package's systemd service, which runs the node of the system's data directory. */
-final class SystemService {
+/** The package's systemd service, which runs the node of the system's data directory. Internal: not part of the supported API. */
+public final class SystemService {
     static final Path DATA = Path.of("/var/lib/stardust");
 
     private SystemService() {}
@@ -17,6 +17,15 @@ final class SystemService {
         return data.equals(DATA)
                 && Files.isDirectory(Path.of("/run/systemd/system"))
                 && property("LoadState").equals("loaded");
+    }
+
+    /** Whether systemd is shutting the system down. */
+    public static boolean isSystemStopping() throws IOException {
+        return Tool.run(
+                        "systemd",
+                        "to read the state of the system",
+                        List.of("systemctl", "show", "--value", "--property=SystemState"))
+                .equals("stopping");
     }
 
     static boolean isRunning() throws IOException {

@@ -47,6 +47,7 @@ final class VmSettingsView {
                 unless(List.of(), networks(spec)),
                 unless(Map.of(), devices(spec)),
                 spec.extras().dedup(),
+                spec.extras().durability(),
                 spec.strict() ? "strict" : null,
                 label(unless(Hypervisor.AUTO, spec.hypervisor())),
                 unless("", vm.host()),

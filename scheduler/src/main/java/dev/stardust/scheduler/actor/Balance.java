@@ -1,31 +1,31 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.scheduler.placement.MoveCost;
-import dev.stardust.vm.catalog.Kind;
-import java.util.Collections;
-import dev.stardust.scheduler.placement.ZoneCounts;
-import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.MoveCost;
+import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.scheduler.placement.RebalancePlan.Candidate;
+import dev.stardust.scheduler.placement.ZoneCounts;
 import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.PublishedPort;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -112,7 +112,8 @@ public record Balance(HostDesk hosts) {
         boolean packs = ClusterSetting.REBALANCE.in(picture).equals("pack");
         List<HostView> everywhere = HostView.of(picture);
         ZoneCounts zones = ZoneCounts.of(everywhere);
-        List<HostView> all = everywhere.stream().filter(host -> !busy.contains(host.id())).toList();
+        List<HostView> all =
+                everywhere.stream().filter(host -> !busy.contains(host.id())).toList();
         Set<String> wantedBeside = picture.vms().values().stream()
                 .map(vm -> vm.ruled().with())
                 .filter(Objects::nonNull)
@@ -120,11 +121,17 @@ public record Balance(HostDesk hosts) {
         Map<String, Candidate> guessed = new TreeMap<>();
         picture.vms().forEach((name, vm) -> {
             if (picture.placements().containsKey(name) && picture.goingTo(name).isEmpty()) {
-                guessed.put(name, new Candidate(Demand.leaving(picture, vm, vm.spec().needs()), picture.placed(name).host(), 0));
+                guessed.put(
+                        name,
+                        new Candidate(
+                                Demand.leaving(picture, vm, vm.spec().needs()),
+                                picture.placed(name).host(),
+                                0));
             }
         });
         List<Candidate> free = guessed.values().stream()
-                .filter(guess -> fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty())
+                .filter(guess ->
+                        fixedBy(picture, picture.vms().get(guess.demand().vm())).isEmpty())
                 .toList();
         // Plan with all VMs, to report why some stay. Also plan with only the movable VMs, so that the others do not
         // use up the limit.
@@ -157,11 +164,13 @@ public record Balance(HostDesk hosts) {
                                             : staying.put(name, Causes.text(failure)))));
         });
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-                .thenApply(done -> new Proposal(RebalancePlan.of(all, zones, List.copyOf(measured.values()), most, packs), staying));
+                .thenApply(done -> new Proposal(
+                        RebalancePlan.of(all, zones, List.copyOf(measured.values()), most, packs), staying));
     }
 
     /** Measures VMs that share volumes as one candidate, which has the name of the first. */
-    private CompletableFuture<Candidate> measureTogether(Picture picture, List<HostView> all, List<String> group, Choice choice) {
+    private CompletableFuture<Candidate> measureTogether(
+            Picture picture, List<HostView> all, List<String> group, Choice choice) {
         String host = picture.placed(group.get(0)).host();
         List<CompletableFuture<Candidate>> asked = group.stream()
                 .map(member -> measure(picture, picture.vms().get(member), host, choice)
@@ -173,11 +182,14 @@ public record Balance(HostDesk hosts) {
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new)).thenApply(done -> {
             List<Candidate> each = asked.stream().map(CompletableFuture::join).toList();
             return new Candidate(
-                    MovePlan.leavingTogether(all, each.stream().map(Candidate::demand).toList()),
+                    MovePlan.leavingTogether(
+                            all, each.stream().map(Candidate::demand).toList()),
                     host,
                     each.stream().mapToLong(Candidate::bytes).sum(),
                     each.stream().anyMatch(Candidate::movedRecently),
-                    target -> each.stream().mapToLong(vm -> vm.bytesTo().applyAsLong(target)).sum(),
+                    target -> each.stream()
+                            .mapToLong(vm -> vm.bytesTo().applyAsLong(target))
+                            .sum(),
                     each.size());
         });
     }
@@ -189,8 +201,8 @@ public record Balance(HostDesk hosts) {
         Placer others = new Placer(HostView.of(picture).stream()
                 .filter(view -> !view.id().equals(host))
                 .toList());
-        Optional<String> fixed = fixedBy(picture, vm)
-                .or(() -> Optional.of("it shares a volume, or has a read-only one").filter(why -> RebalanceSteps.takesSteps(picture, name)));
+        Optional<String> fixed = fixedBy(picture, vm).or(() -> Optional.of("it shares a volume, or has a read-only one")
+                .filter(why -> RebalanceSteps.takesSteps(picture, name)));
         if (fixed.isPresent()
                 || picture.vms().values().stream()
                         .anyMatch(other -> name.equals(other.ruled().with()))) {

@@ -75,7 +75,8 @@ public record Deploy(
                 rollout.isBatched() ? new Change<>(List.of(), List.of(), null) : plan.change(rollout),
                 (catalog, hosts, progress) -> stopped == null
                         ? new RolloutExecutor(catalog, hosts, rollout, progress).run()
-                        : addStopped(catalog, hosts, plan.steps().get(0)), rollout.isBatched() ? plan.batches(rollout) : List.of());
+                        : addStopped(catalog, hosts, plan.steps().get(0)),
+                rollout.isBatched() ? plan.batches(rollout) : List.of());
     }
 
     /** Removes the VM from the cluster state again if its host does not take it. */
@@ -94,7 +95,7 @@ public record Deploy(
                         "adding VM " + vm,
                         picture -> new Change<>(
                                 List.of(picture.unchanged(Kind.VMS, vm)),
-                                reply.ok() || step.in(picture).isEmpty() ? List.of() : Remove.deleteOps(vm),
+                                reply.ok() || step.in(picture).isEmpty() ? List.of() : Remove.deleteOps(picture, vm),
                                 reply)))
                 .thenAccept(VmReply::orThrow);
     }

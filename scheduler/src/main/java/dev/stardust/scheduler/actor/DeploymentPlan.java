@@ -1,10 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.spec.Update;
-import dev.stardust.vm.catalog.DeploymentEntry;
-import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.scheduler.placement.LossPlan;
-import java.util.stream.Stream;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -16,9 +11,12 @@ import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.ImageHosts;
+import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.ContainerRules;
+import dev.stardust.vm.catalog.DeploymentEntry;
+import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
@@ -33,6 +31,7 @@ import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -47,6 +46,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The plan of a deploy: which VMs are created, restarted or stopped, and on which hosts. The same cluster state gives
@@ -149,7 +149,12 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
-        LossPlan.requireReserve(picture, deployment.isEmpty() && !wanted.isEmpty() ? "run VM " + wanted.get(0).spec().name() : "deploy " + deployment, plan::outcome);
+        LossPlan.requireReserve(
+                picture,
+                deployment.isEmpty() && !wanted.isEmpty()
+                        ? "run VM " + wanted.get(0).spec().name()
+                        : "deploy " + deployment,
+                plan::outcome);
         plan.networkClaims =
                 NetworkClaims.of(picture, unplaced.stream().map(Step::entry).toList());
         if (wanted.stream().map(vm -> vm.spec().linux()).anyMatch(linux -> linux != null && linux.layered())) {
@@ -313,7 +318,8 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
-        for (String name : deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
+        for (String name :
+                deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
             VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.STOP : VmChange.Kind.GONE;
             Placement place = picture.placements().get(name);
             if (place != null && !there.contains(name)) {
@@ -435,9 +441,11 @@ public final class DeploymentPlan {
                         rollout.allRecords())
                 .flatMap(some -> some);
         // The last claim moves the pointer that the condition tests.
-        Stream<Change<Void>> claims = networkClaims.then().stream().map(op -> new Change<>(networkClaims.when(), List.of(op), null));
+        Stream<Change<Void>> claims =
+                networkClaims.then().stream().map(op -> new Change<>(networkClaims.when(), List.of(op), null));
         List<Change<Void>> batches = LargeRollout.batches(
-                Stream.of(ops.map(op -> new Change<Void>(List.of(), List.of(op), null)), claims, volumeChanges()).flatMap(some -> some));
+                Stream.of(ops.map(op -> new Change<Void>(List.of(), List.of(op), null)), claims, volumeChanges())
+                        .flatMap(some -> some));
         List<Op> last = new ArrayList<>(rollout.begin(picture));
         last.addAll(deploymentOps());
         batches.add(new Change<>(List.of(), last, null));
@@ -458,8 +466,12 @@ public final class DeploymentPlan {
         if (!deployment.isEmpty()) {
             // A restore of one VM comes without the deployment's file.
             Integer limit = options.revision() == null
-                    ? DeploymentEntry.of(picture, deployment).map(DeploymentEntry::maxUnavailable).orElse(null)
-                    : Optional.ofNullable(options.update()).map(Update::maxUnavailable).orElse(null);
+                    ? DeploymentEntry.of(picture, deployment)
+                            .map(DeploymentEntry::maxUnavailable)
+                            .orElse(null)
+                    : Optional.ofNullable(options.update())
+                            .map(Update::maxUnavailable)
+                            .orElse(null);
             ops.add(new DeploymentEntry(volumes.vms().size(), limit).put(deployment));
         }
         if (revision != previous) {

@@ -1,10 +1,9 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.scheduler.placement.Disruptions;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.placement.Disruptions;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
 import dev.stardust.scheduler.placement.DrainPlan.Step;
@@ -29,6 +28,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
@@ -159,7 +159,8 @@ final class DrainController {
             RetryPolicy retry = steps.get(item).fate() == Fate.STUCK && restarts.test(item) ? RESTARTS : MOVES;
             // The survey must show every earlier restart, also that of another drain.
             boolean outdated = restarts.test(item) && !limits.views().isEmpty() && seen != restartsBegun;
-            if (free > 0 && !outdated
+            if (free > 0
+                    && !outdated
                     && isDue(item, retry, nowMs)
                     && begin(picture, plan, item, steps.get(item).to(), nowMs)) {
                 free--;

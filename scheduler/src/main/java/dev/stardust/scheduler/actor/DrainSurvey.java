@@ -1,13 +1,13 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.vm.actor.VmView;
 import dev.stardust.scheduler.placement.Disruptions;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.vm.actor.HostDesk;
-import java.util.Map;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Picture;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Asks hosts for the status that a {@link DrainPlan} needs. Internal: not part of the supported API. */
 public final class DrainSurvey {

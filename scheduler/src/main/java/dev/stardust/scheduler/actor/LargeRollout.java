@@ -1,25 +1,25 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.Placement;
-import java.nio.charset.StandardCharsets;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.vm.catalog.DeploymentStatus;
-import java.util.Iterator;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.RolloutEntry.Stage;
+import dev.stardust.vm.catalog.VmEntry;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
-import java.util.Comparator;
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Kind;
 
 /**
  * Stores a deploy that does not fit in one transaction. The leader first stores a step for every VM, which has no effect yet,
@@ -43,7 +43,8 @@ final class LargeRollout {
     /** Returns the stored step of a VM. */
     static Op record(String deployment, int position, VmChange change, Stage stage, VmEntry other) {
         return Kind.ROLLOUT_STEPS.put(
-                deployment + "/" + change.vm(), new RolloutEntry.Step(stage, other, Json.write(new Listed(position, change))));
+                deployment + "/" + change.vm(),
+                new RolloutEntry.Step(stage, other, Json.write(new Listed(position, change))));
     }
 
     /** Returns the changes of all VMs, in the order of the plan. */
@@ -90,11 +91,14 @@ final class LargeRollout {
                 .filter(step -> step.stage() == Stage.WAITING)
                 .flatMap(step -> write(now, deployment, rollout, step).stream())
                 .iterator();
-        return due.hasNext() ? batch(due) : new Change<>(List.of(), List.of(Kind.ROLLOUTS.put(deployment, rollout.large(true))), null);
+        return due.hasNext()
+                ? batch(due)
+                : new Change<>(List.of(), List.of(Kind.ROLLOUTS.put(deployment, rollout.large(true))), null);
     }
 
     /** Returns empty for a VM that waits for its turn in a rolling update. */
-    private static Optional<Change<Void>> write(Picture now, String deployment, RolloutEntry rollout, RolloutEntry.Step stored) {
+    private static Optional<Change<Void>> write(
+            Picture now, String deployment, RolloutEntry rollout, RolloutEntry.Step stored) {
         Listed listed = listed(stored);
         VmChange change = listed.change();
         if (change.kind() == VmChange.Kind.RESTART && rollout.update() != null) {
@@ -115,7 +119,8 @@ final class LargeRollout {
             }
         }
         ops.add(record(deployment, listed.position(), change, Stage.WRITTEN, earlier));
-        return Optional.of(new Change<>(List.of(now.unchanged(Kind.VMS, vm), now.unchanged(Kind.PLACEMENTS, vm)), ops, null));
+        return Optional.of(
+                new Change<>(List.of(now.unchanged(Kind.VMS, vm), now.unchanged(Kind.PLACEMENTS, vm)), ops, null));
     }
 
     /** Fails with CONFLICT while a large deploy has not yet reserved the names and the capacity of all its VMs. */
@@ -123,7 +128,9 @@ final class LargeRollout {
         picture.all(Kind.ROLLOUTS).forEach((deployment, rollout) -> {
             if (rollout.unwritten() != null) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "the scheduler is busy: it is storing the VMs of deployment " + deployment + ". Try again in a few seconds");
+                        ErrorCode.CONFLICT,
+                        "the scheduler is busy: it is storing the VMs of deployment " + deployment
+                                + ". Try again in a few seconds");
             }
         });
     }
@@ -133,7 +140,9 @@ final class LargeRollout {
         return picture.all(Kind.ROLLOUT_STEPS).keySet().stream()
                 .map(key -> key.substring(0, key.indexOf('/')))
                 .distinct()
-                .filter(deployment -> picture.find(Kind.ROLLOUTS, deployment).filter(RolloutEntry::active).isEmpty())
+                .filter(deployment -> picture.find(Kind.ROLLOUTS, deployment)
+                        .filter(RolloutEntry::active)
+                        .isEmpty())
                 .findFirst();
     }
 }

@@ -121,7 +121,9 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                         "it was migrated from " + picture.hostName(attempt.source()) + ", "
                                 + (why == null ? "at a user's request" : why),
                         null,
-                        rebalancedAtMs, attempt.source(), System.currentTimeMillis())));
+                        rebalancedAtMs,
+                        attempt.source(),
+                        System.currentTimeMillis())));
         List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)));
         mounts.stream().filter(VolumeMount::readOnly).forEach(mount -> {
             // From now on, the VM's reservation keeps the target's copy.

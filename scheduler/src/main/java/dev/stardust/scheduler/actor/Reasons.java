@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -51,7 +51,8 @@ public record Reasons(Picture picture, String name) {
                 why.add("had the required labels " + rules.require());
             }
             if (!vm().group().isEmpty()) {
-                why.add("had the fewest VMs of " + vm().group() + (HostLabels.zones(picture).byHost().isEmpty() ? "" : " in its zone"));
+                why.add("had the fewest VMs of " + vm().group()
+                        + (HostLabels.zones(picture).byHost().isEmpty() ? "" : " in its zone"));
             }
             if (!rules.prefer().isEmpty()) {
                 why.add("matched the most preferred labels " + rules.prefer());

@@ -1,23 +1,23 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.UUID;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletableFuture;
+import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.vm.catalog.OfflineMove;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.migration.core.Attempt;
-import java.util.function.BiFunction;
+import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import java.util.function.Function;
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.Picture;
 
 /**
  * Runs the moves of automatic rebalancing, on the leader. A VM with shared or read-only volumes takes several steps, which
@@ -45,7 +45,8 @@ final class RebalanceSteps {
         }
     }
 
-    RebalanceSteps(BiFunction<Attempt, String, CompletionStage<?>> migrate, Function<OfflineMove, CompletionStage<?>> copy) {
+    RebalanceSteps(
+            BiFunction<Attempt, String, CompletionStage<?>> migrate, Function<OfflineMove, CompletionStage<?>> copy) {
         this.migrate = migrate;
         this.copy = copy;
     }
@@ -53,7 +54,8 @@ final class RebalanceSteps {
     /** Whether a VM cannot move with one live migration alone. */
     static boolean takesSteps(Picture picture, String vm) {
         return picture.vms().get(vm).spec().extras().volumes().stream()
-                .anyMatch(volume -> volume.readOnly() || picture.usersOf(volume.name()).size() > 1);
+                .anyMatch(volume ->
+                        volume.readOnly() || picture.usersOf(volume.name()).size() > 1);
     }
 
     synchronized void begin(Picture picture, RebalancePlan.Step move) {
@@ -66,17 +68,23 @@ final class RebalanceSteps {
     /** Starts the next steps, and returns the hosts of the moves that have more. */
     synchronized Set<String> advance(Picture picture) {
         groups.removeIf(group -> !advance(picture, group));
-        return groups.stream().flatMap(group -> Stream.of(group.move.from(), group.move.to())).collect(Collectors.toSet());
+        return groups.stream()
+                .flatMap(group -> Stream.of(group.move.from(), group.move.to()))
+                .collect(Collectors.toSet());
     }
 
     /** Returns false once the move has ended. */
     private boolean advance(Picture picture, Group group) {
-        List<String> left = group.vms.stream().filter(vm -> picture.vms().containsKey(vm) && picture.isOn(vm, group.move.from())).toList();
+        List<String> left = group.vms.stream()
+                .filter(vm -> picture.vms().containsKey(vm) && picture.isOn(vm, group.move.from()))
+                .toList();
         if (left.isEmpty()) {
             return false;
         }
         if (!group.request.isDone()
-                || left.stream().anyMatch(vm -> picture.goingTo(vm).isPresent() || MovePlan.copyInProgress(picture, vm).isPresent())) {
+                || left.stream()
+                        .anyMatch(vm -> picture.goingTo(vm).isPresent()
+                                || MovePlan.copyInProgress(picture, vm).isPresent())) {
             return true;
         }
         try {
@@ -96,8 +104,13 @@ final class RebalanceSteps {
             return false;
         }
         Attempt attempt = new Attempt(
-                UUID.randomUUID().toString(), plan.next(), group.move.from(), group.move.to(), picture.placed(plan.next()).epoch());
-        group.request = offline.map(copy).orElseGet(() -> migrate.apply(attempt, why)).toCompletableFuture();
+                UUID.randomUUID().toString(),
+                plan.next(),
+                group.move.from(),
+                group.move.to(),
+                picture.placed(plan.next()).epoch());
+        group.request =
+                offline.map(copy).orElseGet(() -> migrate.apply(attempt, why)).toCompletableFuture();
         return true;
     }
 }

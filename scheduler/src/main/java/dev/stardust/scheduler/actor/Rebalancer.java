@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.migration.core.Attempt;
-import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.ArrivalEntry;
@@ -13,11 +11,9 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -61,7 +57,7 @@ final class Rebalancer {
             return;
         }
         Set<String> busy = busyHosts(picture);
-busy.addAll(unfinished);
+        busy.addAll(unfinished);
         if (picture.living().stream().filter(host -> !busy.contains(host)).count() < 2) {
             return;
         }
@@ -70,16 +66,12 @@ busy.addAll(unfinished);
         pausedUntilMs = nowMs + MAX_PAUSE_MS;
         triedMs.values().removeIf(at -> nowMs - at > Math.max(afterMs, MAX_PAUSE_MS));
         CompletableFuture.supplyAsync(() -> new Balance.Choice(afterMs, false, Set.copyOf(triedMs.keySet())))
-                .thenComposeAsync(choice -> balance.propose(
-                        picture,
-busy,
-                        choice,
-                        AT_ONCE))
+                .thenComposeAsync(choice -> balance.propose(picture, busy, choice, AT_ONCE))
                 .thenAccept(proposal -> {
                     pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, pauseMs) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
                         triedMs.put(step.vm(), nowMs);
-steps.begin(picture, step);
+                        steps.begin(picture, step);
                     }
                 })
                 .exceptionally(failure -> {

@@ -12,6 +12,7 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -133,13 +134,13 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
             // Another request may have removed the VM meanwhile and created a new VM of the same name.
             boolean same = picture.vms().get(vm).spec().isSameVm(entry.spec());
             return new Change<>(
-                    List.of(picture.unchanged(Kind.PLACEMENTS, vm)), same ? deleteOps(vm) : List.of(), null);
+                    List.of(picture.unchanged(Kind.PLACEMENTS, vm)), same ? deleteOps(picture, vm) : List.of(), null);
         });
     }
 
     /** Returns the operations that delete a VM from the cluster state. */
-    static List<Op> deleteOps(String vm) {
-        return Stream.of(
+    static List<Op> deleteOps(Picture picture, String vm) {
+        Stream<Op> entries = Stream.of(
                         Kind.VMS,
                         Kind.PLACEMENTS,
                         Kind.MIGRATIONS,
@@ -151,7 +152,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         Kind.ADDRESSES,
                         Kind.SERVING,
                         Kind.MEMORIES)
-                .map(kind -> kind.delete(vm))
+                .map(kind -> kind.delete(vm));
+        return Stream.concat(entries, DiskReplicas.deleteAll(picture, vm).stream())
                 .toList();
     }
 }

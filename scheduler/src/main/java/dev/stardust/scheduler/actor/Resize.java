@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -10,6 +9,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.ContainerRules;
@@ -71,7 +71,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
         ContainerRules.requireAdmissible(picture, List.of(wanted.spec()));
         requireCapacity(picture, before, wanted, host);
         requireQuota(picture, before, wanted);
-LossPlan.requireReserve(picture, "change VM " + vm, () -> List.of(Kind.VMS.put(vm, wanted)));
+        LossPlan.requireReserve(picture, "change VM " + vm, () -> List.of(Kind.VMS.put(vm, wanted)));
 
         ResizeEntry resize = new ResizeEntry(id, wanted, timeoutS);
         List<Compare> when = new ArrayList<>();

@@ -42,9 +42,11 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                     Set.of(),
                     List.of(),
                     new Change<>(List.of(), List.of(), null),
-                    (catalog, hosts, progress) -> new RolloutWriter(catalog, rollout).writeEntries().handle((written, failure) -> {
-                        throw new RolloutWriter.HandedOver(failure);
-                    }));
+                    (catalog, hosts, progress) -> new RolloutWriter(catalog, rollout)
+                            .writeEntries()
+                            .handle((written, failure) -> {
+                                throw new RolloutWriter.HandedOver(failure);
+                            }));
         }
         return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {

@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.stream.Collectors;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -29,6 +29,7 @@ import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -44,8 +45,8 @@ final class Rollout {
     /** The most VMs and bytes that fit in one transaction, with a margin for the rollout's own entry. */
     private static final int MAX_STEPS = 2_000;
 
-    /** A transaction has at most 4,096 operations: six for each of these VMs, and one for each stored step. */
-    private static final int UNDO_VMS = 300;
+    /** A transaction has at most 4,096 operations: six for each of these VMs and one for each of its disks, and one for each stored step. */
+    private static final int UNDO_VMS = 100;
 
     private static final int MAX_BYTES = 950_000;
 
@@ -68,7 +69,9 @@ final class Rollout {
 
     /** @param storable false for a single VM, and while older nodes run that would not resume the rollout */
     Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Picture picture) {
-        long bytes = steps.stream().mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES).sum();
+        long bytes = steps.stream()
+                .mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES)
+                .sum();
         boolean batched = storable
                 && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
                 && (steps.size() > MAX_STEPS / 4
@@ -80,10 +83,19 @@ final class Rollout {
         this.large = batched || steps.size() > MAX_STEPS || bytes > MAX_BYTES;
         this.stored = storable && (batched || !large);
         this.found = null;
-        this.positions = batched ? IntStream.range(0, steps.size()).boxed().collect(Collectors.toMap(i -> steps.get(i).vm(), i -> i)) : null;
+        this.positions = batched
+                ? IntStream.range(0, steps.size())
+                        .boxed()
+                        .collect(Collectors.toMap(i -> steps.get(i).vm(), i -> i))
+                : null;
     }
 
-    private Rollout(String deployment, RolloutEntry entry, List<Step> steps, Map<String, Stage> found, Map<String, Integer> positions) {
+    private Rollout(
+            String deployment,
+            RolloutEntry entry,
+            List<Step> steps,
+            Map<String, Stage> found,
+            Map<String, Integer> positions) {
         this.deployment = deployment;
         this.entry = entry;
         this.steps = List.copyOf(steps);
@@ -125,8 +137,15 @@ final class Rollout {
                 steps.add(new Step(VmChange.of(change.vm(), change.host(), VmChange.Kind.SAME), now, now, place));
             }
         }
-        return new Rollout(deployment, entry, steps, found,
- listed == null ? null : listed.stream().collect(Collectors.toMap(each -> each.change().vm(), LargeRollout.Listed::position)));
+        return new Rollout(
+                deployment,
+                entry,
+                steps,
+                found,
+                listed == null
+                        ? null
+                        : listed.stream()
+                                .collect(Collectors.toMap(each -> each.change().vm(), LargeRollout.Listed::position)));
     }
 
     String deployment() {
@@ -213,13 +232,16 @@ final class Rollout {
 
     /** Returns the steps that a {@link LargeRollout} begins with. */
     Stream<Op> allRecords() {
-        return steps.stream().map(step -> step.before() == null || step.rewrites() || isDeferred(step)
-                ? record(step, Stage.WAITING, step.entry())
-                : record(step, Stage.WRITTEN, null));
+        return steps.stream()
+                .map(step -> step.before() == null || step.rewrites() || isDeferred(step)
+                        ? record(step, Stage.WAITING, step.entry())
+                        : record(step, Stage.WRITTEN, null));
     }
 
     private Op record(Step step, Stage stage, VmEntry other) {
-        return isBatched() ? LargeRollout.record(deployment, positions.get(step.vm()), step.change(), stage, other) : Kind.ROLLOUT_STEPS.put(deployment + "/" + step.vm(), new RolloutEntry.Step(stage, other));
+        return isBatched()
+                ? LargeRollout.record(deployment, positions.get(step.vm()), step.change(), stage, other)
+                : Kind.ROLLOUT_STEPS.put(deployment + "/" + step.vm(), new RolloutEntry.Step(stage, other));
     }
 
     /** Writes a deferred VM's new entry, unless an earlier leader has written it. */
@@ -398,9 +420,10 @@ final class Rollout {
     private static List<Op> deleteAdded(Picture now, List<Step> steps) {
         return steps.stream()
                 .filter(step -> step.before() == null && step.in(now).isPresent())
-                .flatMap(step -> Stream.of(
-                                Kind.VMS, Kind.MEMORIES, Kind.PLACEMENTS, Kind.GUARDS, Kind.ADDRESSES, Kind.SERVING)
-                        .map(kind -> kind.delete(step.vm())))
+                .flatMap(step -> Stream.concat(
+                        Stream.of(Kind.VMS, Kind.MEMORIES, Kind.PLACEMENTS, Kind.GUARDS, Kind.ADDRESSES, Kind.SERVING)
+                                .map(kind -> kind.delete(step.vm())),
+                        DiskReplicas.deleteAll(now, step.vm()).stream()))
                 .toList();
     }
 

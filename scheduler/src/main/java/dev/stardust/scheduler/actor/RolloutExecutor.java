@@ -316,6 +316,16 @@ final class RolloutExecutor {
         CompletionStage<VmReply> attempt() {
             return withPlacement(step, picture -> {
                 boolean moved = !picture.placed(step.vm()).equals(step.place());
+                if (moved
+                        && !back
+                        && step.change().freshDisk()
+                        && step.entry().deployment().isEmpty()
+                        && step.entry().spec().extras().replicatesDisks()) {
+                    return CompletableFuture.completedStage(VmReply.failed(
+                            step.vm(),
+                            ErrorCode.CONFLICT,
+                            "its host died, and it has failed over with the replicas of its disks. Try again"));
+                }
                 if (moved && settling == null) {
                     settling = WATCH.within(SETTLE_TIMEOUT).start();
                 }
@@ -546,8 +556,11 @@ final class RolloutExecutor {
                         ? writer.write("removing the new VMs", rollout::undo)
                         : each(
                                         rollout.renumberedFirst().stream(),
-                                        step -> writer.write("rolling back " + step.vm(), picture -> rollout.renumber(picture, step)))
-                                .thenCompose(back -> writer.write("rolling back", picture -> rollout.rollBack(picture, why.get()))));
+                                        step -> writer.write(
+                                                "rolling back " + step.vm(),
+                                                picture -> rollout.renumber(picture, step)))
+                                .thenCompose(back ->
+                                        writer.write("rolling back", picture -> rollout.rollBack(picture, why.get()))));
     }
 
     private void undone(Throwable failure) {

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -11,6 +10,7 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -72,9 +72,13 @@ final class RolloutWriter {
             return CompletableFuture.completedStage(null);
         }
         String deployment = rollout.deployment();
-        return catalog.current().thenCompose(now -> requireOwnership(now).all(Kind.ROLLOUTS).get(deployment).unwritten() == null
-                ? CompletableFuture.completedStage(null)
-                : write("storing the VMs of " + deployment, picture -> LargeRollout.writeNext(picture, deployment))
-                        .thenCompose(written -> writeEntries()));
+        return catalog.current()
+                .thenCompose(now ->
+                        requireOwnership(now).all(Kind.ROLLOUTS).get(deployment).unwritten() == null
+                                ? CompletableFuture.completedStage(null)
+                                : write(
+                                                "storing the VMs of " + deployment,
+                                                picture -> LargeRollout.writeNext(picture, deployment))
+                                        .thenCompose(written -> writeEntries()));
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.concurrent.atomic.AtomicLong;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
@@ -10,7 +9,6 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
-import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
@@ -34,7 +32,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiConsumer;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -75,7 +73,13 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
      * @param changes the change to each VM
      * @param packed the changes of a large deploy, compressed to fit in a message; else null. {@link Leader} unpacks them
      */
-    public record Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes, @JsonInclude(JsonInclude.Include.NON_NULL) byte[] packed)
+    public record Decided(
+            ErrorCode code,
+            String message,
+            boolean elsewhere,
+            String id,
+            List<VmChange> changes,
+            @JsonInclude(JsonInclude.Include.NON_NULL) byte[] packed)
             implements ClusterMessage {
         /** Creates a response that lists its changes. */
         public Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes) {
@@ -199,17 +203,21 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
         var timers = context.getSystem().scheduler();
-        Function<Function<ActorRef<Decided>, Command>, CompletionStage<Decided>> submit =
-                request -> AskPattern.ask(self, request::apply, Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS), timers);
+        Function<Function<ActorRef<Decided>, Command>, CompletionStage<Decided>> submit = request ->
+                AskPattern.ask(self, request::apply, Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS), timers);
         drains = new DrainController(
                 catalog,
                 this.hosts,
                 (attempt, why) -> submit.apply(replyTo -> new Move(attempt, why, replyTo)),
-                (offline, restarts) -> submit.apply(replyTo -> new MoveOffline(offline, restarts, Terms.USUAL, replyTo)),
+                (offline, restarts) ->
+                        submit.apply(replyTo -> new MoveOffline(offline, restarts, Terms.USUAL, replyTo)),
                 attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
-        rebalancer = new Rebalancer(catalog, this.hosts, new RebalanceSteps(
- (attempt, why) -> submit.apply(replyTo -> new RebalanceMove(new Move(attempt, why, replyTo))),
- copy -> submit.apply(replyTo -> new MoveOffline(copy, Set.of(), Terms.USUAL, replyTo))));
+        rebalancer = new Rebalancer(
+                catalog,
+                this.hosts,
+                new RebalanceSteps(
+                        (attempt, why) -> submit.apply(replyTo -> new RebalanceMove(new Move(attempt, why, replyTo))),
+                        copy -> submit.apply(replyTo -> new MoveOffline(copy, Set.of(), Terms.USUAL, replyTo))));
     }
 
     /** Creates a scheduler. */
@@ -280,36 +288,37 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
         AtomicLong plannedIn = new AtomicLong();
         return catalog.change("planning a request", picture -> {
-            OptionalLong term = catalog.leaderTerm();
-            plannedIn.set(term.orElse(0));
-            if (!decides()) {
-                throw new IllegalStateException("this node is not the leader");
-            }
-            if (request.reserves()) {
-                LargeRollout.requireAllWritten(picture);
-            }
-            WishPlan plan = request.plan(picture, id);
-            picture.all(Kind.RESIZES).keySet().stream()
-                    .filter(plan.vms()::contains)
-                    .findFirst()
-                    .ifPresent(vm -> {
-                        throw new ClusterException(
-                                ErrorCode.CONFLICT,
-                                "VM " + vm
-                                        + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
-                    });
-            plan.vms().stream()
-                    .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
-                    .findFirst()
-                    .ifPresent(vm -> {
-                        throw new ClusterException(
-                                ErrorCode.CONFLICT,
-                                "VM " + vm
-                                        + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish,"
-                                        + " and try again");
-                    });
-            return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
-        }).thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
+                    OptionalLong term = catalog.leaderTerm();
+                    plannedIn.set(term.orElse(0));
+                    if (!decides()) {
+                        throw new IllegalStateException("this node is not the leader");
+                    }
+                    if (request.reserves()) {
+                        LargeRollout.requireAllWritten(picture);
+                    }
+                    WishPlan plan = request.plan(picture, id);
+                    picture.all(Kind.RESIZES).keySet().stream()
+                            .filter(plan.vms()::contains)
+                            .findFirst()
+                            .ifPresent(vm -> {
+                                throw new ClusterException(
+                                        ErrorCode.CONFLICT,
+                                        "VM " + vm
+                                                + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
+                            });
+                    plan.vms().stream()
+                            .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
+                            .findFirst()
+                            .ifPresent(vm -> {
+                                throw new ClusterException(
+                                        ErrorCode.CONFLICT,
+                                        "VM " + vm
+                                                + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish,"
+                                                + " and try again");
+                            });
+                    return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
+                })
+                .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
     }
 
     /** A stored rollout locks its VMs even before this leader has resumed it. */
@@ -445,7 +454,13 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private static Decided decided(Planned m) {
         return m.plan().more().isEmpty()
                 ? new Decided(null, "", false, m.id(), m.plan().changes())
-                : new Decided(null, "", false, m.id(), List.of(), CompressedVmList.of(m.plan().changes()));
+                : new Decided(
+                        null,
+                        "",
+                        false,
+                        m.id(),
+                        List.of(),
+                        CompressedVmList.of(m.plan().changes()));
     }
 
     private Behavior<Command> onProgressUpdate(ProgressUpdate told) {

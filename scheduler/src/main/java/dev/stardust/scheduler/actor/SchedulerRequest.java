@@ -39,6 +39,10 @@ interface SchedulerRequest extends Scheduler.Command {
 
     /** Whether the request takes names or capacity, and can wait. */
     default boolean reserves() {
-        return this instanceof Deploy || this instanceof Move || this instanceof RebalanceMove || this instanceof MoveOffline || this instanceof Resize;
+        return this instanceof Deploy
+                || this instanceof Move
+                || this instanceof RebalanceMove
+                || this instanceof MoveOffline
+                || this instanceof Resize;
     }
 }

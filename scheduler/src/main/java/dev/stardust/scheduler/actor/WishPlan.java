@@ -1,9 +1,7 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.vm.actor.HostDesk;
@@ -11,7 +9,9 @@ import dev.stardust.vm.catalog.Catalog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -37,7 +37,8 @@ record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work 
             AtomicBoolean tried = new AtomicBoolean();
             done = done.thenCompose(plan -> catalog.change("storing a plan", picture -> {
                 if (tried.getAndSet(true)) {
-                    throw new ClusterException(ErrorCode.CONFLICT, "the cluster changed while the plan was being stored: try again");
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT, "the cluster changed while the plan was being stored: try again");
                 }
                 return new WishPlan(vms, changes, next, work).inTerm(term);
             }));

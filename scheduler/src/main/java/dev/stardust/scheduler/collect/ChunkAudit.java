@@ -1,25 +1,24 @@
 package dev.stardust.scheduler.collect;
 
-import java.util.stream.Collectors;
-import dev.stardust.chunk.store.WriterLease;
-import java.io.UncheckedIOException;
-import dev.stardust.chunk.store.ChunkMissingException;
-import dev.stardust.chunk.ring.Holders;
-import dev.stardust.cluster.ring.HashRing;
-import java.util.LinkedHashSet;
-import dev.stardust.chunk.store.Root;
-import dev.stardust.vm.catalog.Roots;
-import dev.stardust.chunk.store.ChunkMover;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.util.BitSet;
-import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.Holders;
+import dev.stardust.chunk.store.ChunkMissingException;
+import dev.stardust.chunk.store.ChunkMover;
+import dev.stardust.chunk.store.Pace;
+import dev.stardust.chunk.store.Root;
+import dev.stardust.chunk.store.WriterLease;
+import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Roots;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.io.IOException;
-import java.util.HashSet;
-import dev.stardust.vm.catalog.Picture;
-
+import java.util.stream.Collectors;
 import org.agrona.collections.LongHashSet;
 
 /**
@@ -47,7 +46,7 @@ public final class ChunkAudit {
 
     /** @param damaged the fingerprints of the chunks that a scrub has quarantined; they are fetched whichever shard they are in */
     public ChunkAudit(ChunkNode node, Picture picture, Set<Long> damaged, Pace pace, ChunkMover.Readers readers) {
-this.readers = readers;
+        this.readers = readers;
         this.node = node;
         this.damaged = damaged;
         this.pace = pace;
@@ -102,7 +101,10 @@ this.readers = readers;
     private void need(ChunkId id) {
         if (lost.contains(id)) {
             broken = true;
-        } else if (isWanted(id) && node.store().mover().directoryOf(id).isEmpty() && missing.add(id) && missing.size() == BATCH) {
+        } else if (isWanted(id)
+                && node.store().mover().directoryOf(id).isEmpty()
+                && missing.add(id)
+                && missing.size() == BATCH) {
             try {
                 restore();
             } catch (IOException e) {
@@ -126,7 +128,8 @@ this.readers = readers;
             Set<ChunkId> nowhere = node.recover(missing);
             lost.addAll(nowhere);
             // The readers of a lost chunk keep its old location, so that they get an error instead of waiting for it.
-            readers.redirect(missing.stream().filter(id -> !nowhere.contains(id)).collect(Collectors.toSet()));
+            readers.redirect(
+                    missing.stream().filter(id -> !nowhere.contains(id)).collect(Collectors.toSet()));
             broken |= !nowhere.isEmpty();
             restored += missing.size() - nowhere.size();
             pace.took(node.storedBytes(missing));

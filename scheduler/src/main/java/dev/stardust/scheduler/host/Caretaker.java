@@ -54,7 +54,7 @@ public final class Caretaker implements AutoCloseable {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final EventLog events;
-    private final Function<VmEntry, CompletionStage<VmEntry>> growDisks;
+    private final Function<VmEntry, CompletionStage<VmEntry>> withDisks;
     private final Lane lane = Background.shared().lane("caretaker");
 
     /** The VMs with an action in progress. */
@@ -74,15 +74,15 @@ public final class Caretaker implements AutoCloseable {
     /**
      * Starts reconciling immediately. Internal: not part of the supported API.
      *
-     * @param growDisks enlarges the disks of a VM that fails over from a snapshot taken before they grew
+     * @param withDisks returns the entry of a VM that fails over with its disks: those of its replicas, or those of its snapshot at their current size
      */
     public Caretaker(
             String host,
             Catalog catalog,
             HostDesk hosts,
             EventLog events,
-            Function<VmEntry, CompletionStage<VmEntry>> growDisks) {
-        this.growDisks = growDisks;
+            Function<VmEntry, CompletionStage<VmEntry>> withDisks) {
+        this.withDisks = withDisks;
         this.host = host;
         this.catalog = catalog;
         this.hosts = hosts;
@@ -98,7 +98,7 @@ public final class Caretaker implements AutoCloseable {
         }
         Map<String, VmView> views = hosts.look(host).toCompletableFuture().join();
         GuardPlan.due(picture, host, views.keySet())
-                .forEach(vm -> once(vm, () -> catalog.holding(() -> grown(picture, vm))
+                .forEach(vm -> once(vm, () -> catalog.holding(() -> prepared(picture, vm))
                         .thenCompose(spec -> start(picture, vm, spec))));
         evictStrays(picture, views);
         if (!GuardPlan.guards(picture, host, views).then().isEmpty()) {
@@ -115,13 +115,13 @@ public final class Caretaker implements AutoCloseable {
     }
 
     /** Returns the spec to start, once the VM's entry has it too. */
-    private CompletionStage<ResolvedSpec> grown(Picture picture, String vm) {
+    private CompletionStage<ResolvedSpec> prepared(Picture picture, String vm) {
         VmEntry entry = picture.vms().get(vm);
-        return growDisks
+        return withDisks
                 .apply(entry)
                 .thenCompose(next -> next.equals(entry)
                         ? CompletableFuture.completedStage(entry.spec())
-                        : catalog.change("growing the disks of VM " + vm, now -> {
+                        : catalog.change("preparing the disks of VM " + vm, now -> {
                             if (!entry.equals(now.vms().get(vm))) {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT, "VM " + vm + " has changed since its failover");

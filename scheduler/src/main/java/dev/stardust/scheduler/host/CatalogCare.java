@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -38,8 +39,15 @@ import java.util.function.Supplier;
  * start here.
  *
  * @param fence the host's self-fencing; null on platforms whose workers do not support it
+ * @param shutsDown whether the host is about to reboot or power off, so that no VM may start
  */
-public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog events) implements Care {
+public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog events, BooleanSupplier shutsDown)
+        implements Care {
+    /** Creates the policies of a host that is never shut down. */
+    public CatalogCare(String host, Catalog catalog, Fence fence, EventLog events) {
+        this(host, catalog, fence, events, () -> false);
+    }
+
     /** Returns the VM's entry if the VM is placed on this host or is migrating to it. */
     private Optional<VmEntry> entry(VmRecord vm) {
         Picture picture = catalog.now();
@@ -121,7 +129,8 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public boolean mayStart(VmRecord vm) {
-        if (catalog.now().isRelocating(vm.name())
+        if (shutsDown.getAsBoolean()
+                || catalog.now().isRelocating(vm.name())
                 || (vm.wasStoppedFor(StopCause.Kind.DRAIN)
                         && catalog.now().find(Kind.DRAINS, host).isPresent())) {
             return false;
@@ -132,6 +141,13 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     @Override
     public Supplier<CompletionStage<?>> permit(VmRecord vm) {
         Picture now = catalog.now();
+        if (shutsDown.getAsBoolean()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot start VM " + vm.name()
+                            + ": its host is shutting down. To cancel that, run 'stardust node ready "
+                            + now.hostName(host) + "'");
+        }
         ContainerRules.requireMountable(now, vm.spec());
         Placement place = now.placements().get(vm.name());
         if (vm.state() == VmState.INCOMING) {

@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.placement.FenceCore;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.worker.Workers;
 import java.time.Duration;
 import java.util.Optional;

@@ -2,10 +2,6 @@ package dev.stardust.scheduler.load;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CpuUseEntry;
 import dev.stardust.vm.catalog.HostEntry;
@@ -15,7 +11,6 @@ import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.List;
 
 /** Keeps the {@link CpuUseEntry} of a Linux host current. Internal: not part of the supported API. */
 public final class CpuPublisher implements AutoCloseable {
@@ -37,7 +32,7 @@ public final class CpuPublisher implements AutoCloseable {
         this.catalog = catalog;
         meter = new CpuMeter(workers);
         report = new CpuReport(host);
-reports = new HostReports<>(catalog, Kind.CPU_USE, host);
+        reports = new HostReports<>(catalog, Kind.CPU_USE, host);
         lane.every(POLL_MS, "reporting CPU use", this::poll);
     }
 

@@ -82,8 +82,7 @@ public final class CpuReport {
             int most =
                     picture.find(Kind.VMS, vm.getKey()).map(VmEntry::mostCpus).orElse(0) * HostCpus.MILLICORES;
             int used = Math.min(most, vm.getValue().used());
-            Average average = vms.computeIfAbsent(
-                    vm.getKey(), name -> new Average(CpuUseEntry.ofVm(picture, name)));
+            Average average = vms.computeIfAbsent(vm.getKey(), name -> new Average(CpuUseEntry.ofVm(picture, name)));
             average.used += weight * (used - average.used);
             average.waiting += weight * (Math.min(most - used, vm.getValue().waiting()) - average.waiting);
             average.samplesAway = 0;

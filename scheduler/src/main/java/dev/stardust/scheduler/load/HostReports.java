@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.load;
 
-import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Catalog;
-import java.util.List;
 import dev.stardust.vm.catalog.Kind;
+import java.util.List;
 
 /** Writes a host's measurements to the cluster state, where they expire with its lease. Calls block. Internal: not part of the supported API. */
 public record HostReports<T>(Catalog catalog, Kind<T> kind, String host) {
@@ -22,7 +22,8 @@ public record HostReports<T>(Catalog catalog, Kind<T> kind, String host) {
     private void write(Op op) {
         catalog.change(
                         "reporting the load of this host",
-                        picture -> new Change<>(List.of(new Compare.LeaseAlive(LeaseKeeper.leaseOf(host))), List.of(op), null))
+                        picture -> new Change<>(
+                                List.of(new Compare.LeaseAlive(LeaseKeeper.leaseOf(host))), List.of(op), null))
                 .toCompletableFuture()
                 .join();
     }

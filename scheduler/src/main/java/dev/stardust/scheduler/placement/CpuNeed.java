@@ -1,7 +1,6 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 
@@ -14,7 +13,8 @@ public record CpuNeed(int vcpus, int millicores) {
     static final CpuNeed NONE = new CpuNeed(0, 0);
 
     static CpuNeed of(Picture picture, VmEntry vm) {
-        return new CpuNeed(vm.mostCpus(), CpuUseEntry.ofVm(picture, vm.spec().name()).wanted());
+        return new CpuNeed(
+                vm.mostCpus(), CpuUseEntry.ofVm(picture, vm.spec().name()).wanted());
     }
 
     CpuNeed plus(CpuNeed more) {

@@ -1,17 +1,17 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.vm.actor.VmState;
-import java.util.TreeMap;
-import dev.stardust.vm.catalog.DeploymentEntry;
-import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.DeploymentEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Kind;
 
 /**
  * Decides whether a move may restart VMs now, given the {@code maxUnavailable} of their deployments. Has no side effects.
@@ -46,14 +46,18 @@ public record Disruptions(Picture picture, Map<String, VmView> views) {
     public Optional<String> obstacle(Set<String> restarts, Set<String> planned) {
         Map<String, List<String>> byDeployment = restarts.stream()
                 .filter(vm -> !isUnavailable(vm))
-                .collect(Collectors.groupingBy(vm -> picture.vms().get(vm).deployment(), TreeMap::new, Collectors.toList()));
+                .collect(Collectors.groupingBy(
+                        vm -> picture.vms().get(vm).deployment(), TreeMap::new, Collectors.toList()));
         for (Map.Entry<String, List<String>> own : byDeployment.entrySet()) {
             int limit = limitOf(picture, own.getKey()).orElse(Integer.MAX_VALUE);
             List<String> others = limit == Integer.MAX_VALUE
                     ? List.of()
-                    : picture.index().vmsOf(own.getKey()).stream().filter(vm -> planned.contains(vm) || isUnavailable(vm)).toList();
+                    : picture.index().vmsOf(own.getKey()).stream()
+                            .filter(vm -> planned.contains(vm) || isUnavailable(vm))
+                            .toList();
             if (!others.isEmpty() && others.size() + own.getValue().size() > limit) {
-                return Optional.of("it waits until " + others.get(0) + " is available, because deployment " + own.getKey() + " has maxUnavailable: " + limit);
+                return Optional.of("it waits until " + others.get(0) + " is available, because deployment "
+                        + own.getKey() + " has maxUnavailable: " + limit);
             }
         }
         return Optional.empty();
@@ -69,6 +73,7 @@ public record Disruptions(Picture picture, Map<String, VmView> views) {
             return view.toRun();
         }
         return picture.isRelocating(vm)
-                || (view.in(VmState.RUNNING) && !Set.of("", "healthy").contains(view.guest().health()));
+                || (view.in(VmState.RUNNING)
+                        && !Set.of("", "healthy").contains(view.guest().health()));
     }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.HashSet;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -13,11 +12,13 @@ import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
+import dev.stardust.vm.catalog.ShutdownEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -114,11 +115,14 @@ public final class DrainPlan {
         Set<String> planned = new HashSet<>();
         for (Step step : vms()) {
             MovePlan move = moves.get(step.vm());
-            if (move != null && move.next().equals(step.vm()) && !move.restarts().isEmpty()) {
-                limits.obstacle(move.restarts(), planned).ifPresentOrElse(
-                        why -> move.vms().forEach(vm -> add(new Step(vm, Fate.BUSY, "", why))),
-                        // A stuck move is retried rarely, and must not hold up the others.
-                        () -> planned.addAll(step.fate() == Fate.STUCK ? Set.of() : move.restarts()));
+            if (move != null
+                    && move.next().equals(step.vm())
+                    && !move.restarts().isEmpty()) {
+                limits.obstacle(move.restarts(), planned)
+                        .ifPresentOrElse(
+                                why -> move.vms().forEach(vm -> add(new Step(vm, Fate.BUSY, "", why))),
+                                // A stuck move is retried rarely, and must not hold up the others.
+                                () -> planned.addAll(step.fate() == Fate.STUCK ? Set.of() : move.restarts()));
             }
         }
         return this;
@@ -138,7 +142,9 @@ public final class DrainPlan {
                 .map(VolumeMount::name)
                 .collect(Collectors.toSet());
         return picture.volumes().keySet().stream()
-                .filter(volume -> OfflineMove.isOn(picture, volume, host) && !used.contains(volume))
+                .filter(volume -> OfflineMove.isOn(picture, volume, host)
+                        && !used.contains(volume)
+                        && !ShutdownEntry.ownsDrain(picture, host))
                 .map(this::volumeStep)
                 .toList();
     }
@@ -193,6 +199,11 @@ public final class DrainPlan {
         if (target.isPresent()) {
             return target.map(to -> new Step(vm, Fate.MOVING, to, ""));
         }
+        if (ShutdownEntry.ownsDrain(picture, host)
+                && view != null
+                && (MovePlan.isStopped(view) || view.in(VmState.SLEEPING))) {
+            return Optional.of(new Step(vm, Fate.RESTS, "", "it stays on the host during the shutdown"));
+        }
         if (MovePlan.isStopped(view)) {
             return Optional.empty();
         }
@@ -209,7 +220,7 @@ public final class DrainPlan {
                     ? MovePlan.of(picture, hosts, vm, views, member -> restartOf(views.get(member)))
                     : withOlderNodes(picture.vms().get(vm), views.get(vm));
             move.vms().stream()
-                    .filter(settled::contains)
+                    .filter(other -> settled.contains(other) && steps.get(other).fate() != Fate.RESTS)
                     .findFirst()
                     .ifPresentOrElse(
                             other -> add(new Step(vm, Fate.BUSY, "", "it shares a volume with " + other)),

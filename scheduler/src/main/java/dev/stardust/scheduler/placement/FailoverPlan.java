@@ -4,6 +4,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -11,11 +12,13 @@ import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ShutdownEntry;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VolumeMount;
@@ -85,7 +88,22 @@ public final class FailoverPlan {
     }
 
     private static boolean isDown(Picture picture, String vm, Placement place) {
-        return picture.hasKilled(place.host(), vm) && picture.isAt(vm, place.host(), place.epoch());
+        boolean stopped = ShutdownEntry.hasStoppedVms(picture, place.host())
+                ? !picture.living().contains(place.host())
+                        && picture.find(Kind.VMS, vm)
+                                .filter(FailoverPlan::losesNothing)
+                                .isPresent()
+                : picture.hasKilled(place.host(), vm);
+        return stopped && picture.isAt(vm, place.host(), place.epoch());
+    }
+
+    /** Whether a VM fails over with all the data that it has flushed. Internal: not part of the supported API. */
+    public static boolean losesNothing(VmEntry vm) {
+        Extras extras = vm.spec().extras();
+        return vm.failsOver()
+                && vm.ruled().from() != Rules.Origin.SNAPSHOT
+                && (extras.replicatesDisks() || vm.spec().disks().stream().allMatch(ResolvedSpec.Disk::readOnly))
+                && (extras.persistentMemory() == null || hasReplicatedMemory(vm));
     }
 
     /** Returns a penalty for each host on which another VM publishes one of this VM's ports. */
@@ -121,11 +139,18 @@ public final class FailoverPlan {
         if (migrates || picture.mayRunAhead(vm)) {
             return waits(vm, from, "its migration must be cancelled first");
         }
+        if (entry.spec().extras().replicatesDisks()
+                && ShutdownEntry.hasStoppedVms(picture, from.host())
+                && DiskReplicas.of(picture, entry).isEmpty()) {
+            return waits(vm, from, "its disks have no replica yet");
+        }
         Optional<String> bound = volumeObstacle(picture, entry);
         if (bound.isPresent()) {
             return waits(vm, from, bound.get());
         }
-        String died = "its host " + picture.hostName(from.host()) + " died; it was restarted from ";
+        String died = "its host " + picture.hostName(from.host())
+                + (ShutdownEntry.hasStoppedVms(picture, from.host()) ? " was shut down" : " died")
+                + "; it was restarted from ";
         if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
             VmEntry next = restarted(entry);
             return new Step(vm, from, "", next, died + FailoverSource.of(picture, next));
@@ -277,9 +302,14 @@ public final class FailoverPlan {
         for (Step step : going) {
             when.add(picture.unchanged(Kind.ALIVE, step.from().host()));
             when.add(picture.unchanged(Kind.FENCED, step.from().host()));
+            when.add(picture.unchanged(Kind.SHUTDOWNS, step.from().host()));
             Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.GUARDS)
                     .forEach(kind -> when.add(picture.unchanged(kind, step.vm())));
             then.addAll(handOver(picture, step));
+            VmEntry before = picture.vms().get(step.vm());
+            if (before.awaitsHost() && before.revision().resetsDisks() != null) {
+                then.addAll(DiskReplicas.deleteAll(picture, step.vm()));
+            }
         }
         return new Change<>(when, then, going);
     }

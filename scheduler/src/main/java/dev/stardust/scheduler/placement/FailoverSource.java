@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -19,6 +20,9 @@ final class FailoverSource {
 
     private static String disks(Picture picture, VmEntry entry) {
         ResolvedSpec spec = entry.spec();
+        if (!DiskReplicas.of(picture, entry).isEmpty()) {
+            return "the replicas of its disks";
+        }
         if (spec.base() != null) {
             return "the memory and disks saved as " + spec.base();
         }

@@ -1,29 +1,24 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.cluster.ring.Zones;
-import java.util.LinkedHashMap;
-import dev.stardust.vm.catalog.VmIndex;
-import org.pcollections.HashTreePSet;
-import org.pcollections.HashTreePMap;
-import org.pcollections.PSet;
-import org.pcollections.PMap;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CpuUseEntry;
+import dev.stardust.cluster.ring.Zones;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmIndex;
 import dev.stardust.vm.spec.Hypervisor;
 import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import org.pcollections.HashTreePMap;
+import org.pcollections.HashTreePSet;
+import org.pcollections.PMap;
+import org.pcollections.PSet;
 
 /**
  * A host as the placement algorithm sees it. The values come from the cluster state, which has reserved
@@ -151,23 +146,37 @@ public record HostView(
     public static List<HostView> of(Picture picture) {
         VmIndex index = picture.index();
         Map<String, HostView> views = new LinkedHashMap<>();
-        picture.hosts().forEach((id, host) -> views.put(id, new HostView(
-                id,
-                host.name(),
-                picture.stateOf(id),
-                host.memoryMib(),
-                Overcommit.usedMib(picture, id),
-                index.countOn(id),
-                host.hypervisors().stream().map(Hypervisor::label).toList(),
-                index.groupsOn(id),
-                index.volumesOn(id),
-                picture.all(Kind.DRAINS).containsKey(id),
-                picture.find(Kind.LABELS, id).map(HostLabels::labels).orElse(Map.of()),
-                picture.full().contains(id),
-                HostCpus.of(picture, id, new CpuNeed(index.reservedCpus(id), index.wantedMillicores(id))))));
+        picture.hosts()
+                .forEach((id, host) -> views.put(
+                        id,
+                        new HostView(
+                                id,
+                                host.name(),
+                                picture.stateOf(id),
+                                host.memoryMib(),
+                                Overcommit.usedMib(picture, id),
+                                index.countOn(id),
+                                host.hypervisors().stream()
+                                        .map(Hypervisor::label)
+                                        .toList(),
+                                index.groupsOn(id),
+                                index.volumesOn(id),
+                                picture.all(Kind.DRAINS).containsKey(id),
+                                picture.find(Kind.LABELS, id)
+                                        .map(HostLabels::labels)
+                                        .orElse(Map.of()),
+                                picture.full().contains(id),
+                                HostCpus.of(
+                                        picture,
+                                        id,
+                                        new CpuNeed(index.reservedCpus(id), index.wantedMillicores(id))))));
         for (String vm : index.moving()) {
-            picture.goingTo(vm).filter(to -> !picture.isOn(vm, to)).ifPresent(to -> views.computeIfPresent(
-                    to, (id, view) -> view.changed(Demand.of(picture, picture.vms().get(vm), ""), 1, 0)));
+            picture.goingTo(vm)
+                    .filter(to -> !picture.isOn(vm, to))
+                    .ifPresent(to -> views.computeIfPresent(
+                            to,
+                            (id, view) -> view.changed(
+                                    Demand.of(picture, picture.vms().get(vm), ""), 1, 0)));
         }
         return new ArrayList<>(views.values());
     }
@@ -270,8 +279,9 @@ public record HostView(
 
     /** @param placed the change in the number of VMs, which does not count a VM that is still on its way */
     private HostView changed(Demand demand, int by, int placed) {
-        Map<String, Integer> more =
-                demand.group().isEmpty() ? groups : persistent(groups).plus(demand.group(), members(demand.group()) + by);
+        Map<String, Integer> more = demand.group().isEmpty()
+                ? groups
+                : persistent(groups).plus(demand.group(), members(demand.group()) + by);
         return new HostView(
                 id,
                 name,

@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.VmIndex;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmIndex;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;

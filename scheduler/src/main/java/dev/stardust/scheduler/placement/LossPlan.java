@@ -1,23 +1,23 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.cluster.ring.Zones;
-import java.util.LinkedHashMap;
-import dev.stardust.vm.catalog.HostState;
-import java.util.Locale;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
-import java.util.function.Supplier;
-import java.util.Collection;
-import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.Optional;
-import java.util.stream.Collectors;
-import java.util.Comparator;
+import dev.stardust.cluster.ring.Zones;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * Works out whether the other hosts could take all VMs that can fail over, if any one host or any one zone were lost. It
@@ -64,7 +64,11 @@ public final class LossPlan {
     public static Optional<String> holdingMajority(Picture picture, Scope scope, List<String> voters) {
         long alive = voters.stream().filter(picture.living()::contains).count();
         return domains(HostView.of(picture), scope).stream()
-                .filter(lost -> alive - lost.stream().filter(host -> voters.contains(host.id()) && host.state() == HostState.ALIVE).count() <= voters.size() / 2)
+                .filter(lost -> alive
+                                - lost.stream()
+                                        .filter(host -> voters.contains(host.id()) && host.state() == HostState.ALIVE)
+                                        .count()
+                        <= voters.size() / 2)
                 .map(lost -> nameOf(lost.get(0), scope))
                 .findFirst();
     }
@@ -73,7 +77,8 @@ public final class LossPlan {
         return hosts.stream()
                 .filter(host -> host.state() != HostState.DEAD)
                 .sorted(Comparator.comparing(HostView::name))
-                .collect(Collectors.groupingBy(host -> scope == Scope.ZONE ? host.zone() : host.id(), LinkedHashMap::new, Collectors.toList()))
+                .collect(Collectors.groupingBy(
+                        host -> scope == Scope.ZONE ? host.zone() : host.id(), LinkedHashMap::new, Collectors.toList()))
                 .values();
     }
 
@@ -95,7 +100,12 @@ public final class LossPlan {
                 .toList();
         List<Demand> stranded = demands.isEmpty()
                 ? List.of()
-                : Placer.place(hosts.stream().filter(host -> !ids.contains(host.id())).toList(), demands).stream()
+                : Placer.place(
+                                hosts.stream()
+                                        .filter(host -> !ids.contains(host.id()))
+                                        .toList(),
+                                demands)
+                        .stream()
                         .filter(Decision.Refused.class::isInstance)
                         .map(decision -> ((Decision.Refused) decision).demand())
                         .toList();
@@ -124,7 +134,8 @@ public final class LossPlan {
             if (shortfall.mib() > before.getOrDefault(shortfall.lost(), 0L)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot " + what + ": " + shortfall.text() + ". Add a host, use less memory, or run 'stardust cluster set reserve off'");
+                        "cannot " + what + ": " + shortfall.text()
+                                + ". Add a host, use less memory, or run 'stardust cluster set reserve off'");
             }
         }
     }

@@ -1,15 +1,15 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.VmIndex;
-import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.actor.LeftMemories;
-import java.util.function.ToLongFunction;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.Set;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ArrivalEntry;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmIndex;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.ToLongFunction;
 
 /** Estimates the bytes that a live migration sends to each target. Internal: not part of the supported API. */
 public final class MoveCost {
@@ -36,7 +36,11 @@ public final class MoveCost {
         String image = VmIndex.imageOf(vm);
         Set<String> withImage = picture.index().hostsWith(image);
         // Each host owns its share of the image's chunks anyway.
-        double lacking = 1 - Math.min(1, Double.parseDouble(ClusterSetting.COPIES.in(picture)) / picture.hosts().size());
+        double lacking = 1
+                - Math.min(
+                        1,
+                        Double.parseDouble(ClusterSetting.COPIES.in(picture))
+                                / picture.hosts().size());
         long imageBytes = (long) (Math.min(MAX_IMAGE_BYTES, new ImageHosts(picture).sizeBytes(image)) * lacking);
         return host -> previous.equals(Optional.of(host))
                 ? ownBytes / RETURN_DIVISOR

@@ -281,7 +281,9 @@ public record MovePlan(
 
     /** The preferences are those of the first. */
     private static Demand together(List<HostView> hosts, List<Demand> each) {
-        return each.size() == 1 ? each.get(0) : together(hosts, each, each.get(0).group());
+        return each.size() == 1
+                ? each.get(0)
+                : together(hosts, each, each.get(0).group());
     }
 
     private static Demand together(List<HostView> hosts, List<Demand> each, String group) {

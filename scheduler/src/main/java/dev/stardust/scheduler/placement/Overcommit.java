@@ -91,12 +91,15 @@ public final class Overcommit {
 
     /** Returns the memory that is booked on a host, apart from VMs that are on their way to it. */
     static int usedMib(Picture picture, String host) {
-        int reserveMib = appliesTo(picture, host) ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100) : 0;
+        int reserveMib = appliesTo(picture, host)
+                ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100)
+                : 0;
         return reserveMib
                 + use(picture, host)
                         .map(use -> use.usedMib()
                                 + picture.index().placedAfter(host, use.revision()).stream()
-                                        .mapToInt(vm -> needMib(picture, picture.vms().get(vm), host))
+                                        .mapToInt(vm ->
+                                                needMib(picture, picture.vms().get(vm), host))
                                         .sum())
                         .orElseGet(() -> picture.index().reservedMib(host));
     }

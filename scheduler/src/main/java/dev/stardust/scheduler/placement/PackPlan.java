@@ -25,7 +25,7 @@ final class PackPlan {
 
     /** @param hosts the open hosts, by id */
     PackPlan(Map<String, HostView> hosts, ZoneCounts zones, List<RebalancePlan.Candidate> candidates) {
-this.zones = zones;
+        this.zones = zones;
         this.hosts = new HashMap<>(hosts);
         byHost = candidates.stream().collect(Collectors.groupingBy(RebalancePlan.Candidate::host));
     }
@@ -40,7 +40,9 @@ this.zones = zones;
             HostView source = used.get(i);
             List<RebalancePlan.Candidate> vms = byHost.getOrDefault(source.id(), List.of());
             List<RebalancePlan.Step> steps =
-                    vms.stream().mapToInt(RebalancePlan.Candidate::size).sum() == source.vms() ? empty(source, vms, used.subList(i + 1, used.size())) : List.of();
+                    vms.stream().mapToInt(RebalancePlan.Candidate::size).sum() == source.vms()
+                            ? empty(source, vms, used.subList(i + 1, used.size()))
+                            : List.of();
             if (!steps.isEmpty()) {
                 return steps;
             }
@@ -54,12 +56,12 @@ this.zones = zones;
         targets.addAll(fuller);
         List<RebalancePlan.Step> steps = new ArrayList<>();
         HostView left = source;
-ZoneCounts after = zones;
+        ZoneCounts after = zones;
         for (RebalancePlan.Candidate vm : vms.stream()
                 .sorted(Comparator.comparing(RebalancePlan.Candidate::demand, Demand.placementOrder(source.id())))
                 .toList()) {
             HostView from = left;
-ZoneCounts before = after;
+            ZoneCounts before = after;
             Optional<HostView> target = targets.stream()
                     .filter(to -> RebalancePlan.mayMoveForLoad(vm, from, to, before, false))
                     .findFirst();
@@ -69,14 +71,18 @@ ZoneCounts before = after;
             HostView to = target.get();
             String figures = RebalancePlan.figures("reserved memory", HostView::load, vm, from, to);
             steps.add(new RebalancePlan.Step(
-                    vm.demand().vm(), from.id(), to.id(), vm.bytesTo(to), from.name() + " is being emptied: " + figures));
+                    vm.demand().vm(),
+                    from.id(),
+                    to.id(),
+                    vm.bytesTo(to),
+                    from.name() + " is being emptied: " + figures));
             left = from.without(vm.demand());
-after = before.moved(vm.demand().group(), from, to);
+            after = before.moved(vm.demand().group(), from, to);
             targets.remove(to);
             targets.add(to.with(vm.demand()));
         }
         zones = after;
-hosts.remove(source.id());
+        hosts.remove(source.id());
         targets.forEach(host -> hosts.put(host.id(), host));
         return steps;
     }

@@ -7,7 +7,6 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -32,7 +31,7 @@ public final class Placer {
     private ZoneCounts zones;
 
     public Placer(List<HostView> hosts) {
-zones = ZoneCounts.of(hosts);
+        zones = ZoneCounts.of(hosts);
         for (HostView host : hosts) {
             byId.put(host.id(), host);
             idOfName.put(host.name(), host.id());
@@ -60,7 +59,7 @@ zones = ZoneCounts.of(hosts);
         Demand demand = beside == null ? asked : asked.liking(Map.of(beside, Demand.BESIDE));
         HostView best = fitting(demand).stream()
                 .min(Comparator.<HostView>comparingInt(host -> zones.beside(host, demand.group()))
-.thenComparingInt(host -> host.members(demand.group()))
+                        .thenComparingInt(host -> host.members(demand.group()))
                         .thenComparingInt(host -> host.lacks(demand.rules().prefer()))
                         .thenComparingDouble(host -> -freeShareAfter(host, demand))
                         .thenComparingInt(HostView::vms)
@@ -76,7 +75,7 @@ zones = ZoneCounts.of(hosts);
         open.add(after);
         byId.put(after.id(), after);
         demand.volumes().forEach(volume -> hostOfVolume.put(volume, Optional.of(after.id())));
-zones = zones.with(demand.group(), after);
+        zones = zones.with(demand.group(), after);
         hostOfVm.put(demand.vm(), after.id());
         return new Decision.Placed(asked, best.id());
     }
@@ -99,8 +98,9 @@ zones = zones.with(demand.group(), after);
             HostView host = each.next();
             if (host.obstacle(demand).isEmpty()) {
                 fitting.add(host);
-                int flaws =
-                        zones.beside(host, demand.group()) + host.members(demand.group()) + host.lacks(demand.rules().prefer());
+                int flaws = zones.beside(host, demand.group())
+                        + host.members(demand.group())
+                        + host.lacks(demand.rules().prefer());
                 flawless += flaws == 0 && !host.cpus().isOverloaded() ? 1 : 0;
             }
         }

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.function.ToLongFunction;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -10,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.ToDoubleFunction;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
 /**
@@ -43,7 +43,8 @@ public final class RebalancePlan {
      * @param bytesTo by host id, the bytes to send there: fewer if the host still has the VM's data, and more if it lacks its image
      * @param size the number of VMs that move together, because they share volumes
      */
-    public record Candidate(Demand demand, String host, long bytes, boolean movedRecently, ToLongFunction<String> bytesTo, int size) {
+    public record Candidate(
+            Demand demand, String host, long bytes, boolean movedRecently, ToLongFunction<String> bytesTo, int size) {
         /** Creates a VM that costs the same on every target. */
         public Candidate(Demand demand, String host, long bytes, boolean movedRecently) {
             this(demand, host, bytes, movedRecently, any -> bytes, 1);
@@ -101,7 +102,8 @@ public final class RebalancePlan {
     }
 
     /** Plans for some of the hosts, given the zones of all. Internal: not part of the supported API. */
-    public static List<Step> of(List<HostView> hosts, ZoneCounts zones, List<Candidate> candidates, int most, boolean packs) {
+    public static List<Step> of(
+            List<HostView> hosts, ZoneCounts zones, List<Candidate> candidates, int most, boolean packs) {
         return new RebalancePlan(zones).plan(hosts, candidates, most, packs);
     }
 
@@ -131,7 +133,7 @@ public final class RebalancePlan {
             Demand demand = best.vm().demand();
             steps.add(new Step(
                     demand.vm(), best.from().id(), best.to().id(), best.vm().bytesTo(best.to()), why(best)));
-zones = zones.moved(demand.group(), best.from(), best.to());
+            zones = zones.moved(demand.group(), best.from(), best.to());
             open.put(best.from().id(), best.from().without(demand));
             open.put(best.to().id(), best.to().with(demand));
             left.remove(best.vm());
@@ -154,7 +156,8 @@ zones = zones.moved(demand.group(), best.from(), best.to());
         Demand demand = vm.demand();
         boolean content =
                 from.lacks(demand.rules().require()) + from.lacks(demand.rules().prefer()) == 0
-                        && from.members(demand.group()) <= 1 && zones.beside(from, demand.group()) <= 1;
+                        && from.members(demand.group()) <= 1
+                        && zones.beside(from, demand.group()) <= 1;
         return emptiestFirst.stream()
                 .takeWhile(to -> !content || from.load() - to.load() >= GAP)
                 .filter(to -> !to.id().equals(from.id()) && to.obstacle(demand).isEmpty())
@@ -186,23 +189,20 @@ zones = zones.moved(demand.group(), best.from(), best.to());
                     ? Reason.MEMORY
                     : null;
         }
-        return Optional.ofNullable(reason)
-                .map(found -> new Offer(vm, from, to, found, gain));
+        return Optional.ofNullable(reason).map(found -> new Offer(vm, from, to, found, gain));
     }
 
     private Stream<Offer> cpuOffers(Candidate vm, HostView from, List<HostView> idlestFirst) {
         CpuNeed need = vm.demand().cpus();
         double reliefSeconds = (double) need.millicores() / HostCpus.MILLICORES * LOAD_MOVE_INTERVAL.toSeconds();
-        if (!from.cpus().isOverloaded()
-                || need.millicores() < HostCpus.NEGLIGIBLE) {
+        if (!from.cpus().isOverloaded() || need.millicores() < HostCpus.NEGLIGIBLE) {
             return Stream.empty();
         }
         return idlestFirst.stream()
                 .filter(to -> reliefSeconds >= CPU_SECONDS_PER_GIB * vm.bytesTo(to) / (1 << 30))
-.filter(to -> mayMoveForLoad(vm, from, to, zones, true))
+                .filter(to -> mayMoveForLoad(vm, from, to, zones, true))
                 .limit(TARGETS)
-                .map(to -> new Offer(
-                        vm, from, to, Reason.CPU, cpuGain(from.cpus(), to.cpus(), need)))
+                .map(to -> new Offer(vm, from, to, Reason.CPU, cpuGain(from.cpus(), to.cpus(), need)))
                 .filter(offer -> offer.gain() > 0);
     }
 
@@ -238,7 +238,9 @@ zones = zones.moved(demand.group(), best.from(), best.to());
         String group = offer.vm().demand().group();
         return switch (offer.reason()) {
             case REQUIRED -> from.name() + " lacks labels that the VM requires";
-            case ZONES -> "the zone of " + from.name() + " has " + zones.beside(from, group) + " VMs of " + group + ", and that of " + to.name() + " has " + zones.beside(to, group);
+            case ZONES ->
+                "the zone of " + from.name() + " has " + zones.beside(from, group) + " VMs of " + group
+                        + ", and that of " + to.name() + " has " + zones.beside(to, group);
             case SPREAD ->
                 from.name() + " has " + from.members(group) + " VMs of " + group + ", and " + to.name() + " has "
                         + to.members(group);

@@ -2,9 +2,9 @@ package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.ring.Zones;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Comparator;
 
 /** Spreads the Raft voters over the zones. Has no side effects. Internal: not part of the supported API. */
 public final class VoterPlan {
@@ -14,8 +14,10 @@ public final class VoterPlan {
     private VoterPlan() {}
 
     /** Returns the listener that best replaces a voter: one in the zone with the fewest other voters. */
-    public static Optional<String> heirOf(String voter, List<String> voters, Collection<String> listeners, Zones zones) {
-        List<String> others = voters.stream().filter(other -> !other.equals(voter)).toList();
+    public static Optional<String> heirOf(
+            String voter, List<String> voters, Collection<String> listeners, Zones zones) {
+        List<String> others =
+                voters.stream().filter(other -> !other.equals(voter)).toList();
         return listeners.stream().sorted().min(Comparator.comparingLong(host -> inZoneOf(host, others, zones)));
     }
 
@@ -30,6 +32,8 @@ public final class VoterPlan {
     }
 
     private static long inZoneOf(String host, List<String> voters, Zones zones) {
-        return voters.stream().filter(voter -> zones.of(voter).equals(zones.of(host))).count();
+        return voters.stream()
+                .filter(voter -> zones.of(voter).equals(zones.of(host)))
+                .count();
     }
 }

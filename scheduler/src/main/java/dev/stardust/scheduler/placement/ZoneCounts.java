@@ -1,12 +1,11 @@
 package dev.stardust.scheduler.placement;
 
-import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.vm.catalog.HostState;
 import dev.stardust.cluster.ring.Zones;
+import dev.stardust.vm.catalog.HostState;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
-
 import org.pcollections.HashTreePMap;
 import org.pcollections.PMap;
 
@@ -29,7 +28,9 @@ public final class ZoneCounts {
     public static ZoneCounts of(List<HostView> hosts) {
         return new ZoneCounts(
                 hosts.stream().anyMatch(host -> host.labels().containsKey(Zones.LABEL))
-                        ? hosts.stream().filter(host -> !host.drained() && host.state() != HostState.DEAD).toList()
+                        ? hosts.stream()
+                                .filter(host -> !host.drained() && host.state() != HostState.DEAD)
+                                .toList()
                         : List.of(),
                 new ConcurrentHashMap<>(),
                 HashTreePMap.empty());
@@ -63,6 +64,8 @@ public final class ZoneCounts {
 
     private ZoneCounts changed(String group, HostView host, int by) {
         Key key = new Key(group, host.zone());
-        return hosts.isEmpty() || group.isEmpty() ? this : new ZoneCounts(hosts, initial, changes.plus(key, changes.getOrDefault(key, 0) + by));
+        return hosts.isEmpty() || group.isEmpty()
+                ? this
+                : new ZoneCounts(hosts, initial, changes.plus(key, changes.getOrDefault(key, 0) + by));
     }
 }

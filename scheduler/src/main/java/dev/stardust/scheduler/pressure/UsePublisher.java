@@ -1,13 +1,8 @@
 package dev.stardust.scheduler.pressure;
 
-import java.util.concurrent.TimeUnit;
-import dev.stardust.scheduler.load.HostReports;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.load.HostReports;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmView;
@@ -16,9 +11,9 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryUseEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.memory.MemoryMeter;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** Keeps a host's {@link MemoryUseEntry} current. Without overcommit or a shortage, only rebalancing reads it, so it is updated rarely. */
@@ -42,7 +37,7 @@ public final class UsePublisher implements AutoCloseable {
         this.desk = desk;
         this.meter = meter;
         this.shortage = shortage;
-reports = new HostReports<>(catalog, Kind.MEMORY_USE, host);
+        reports = new HostReports<>(catalog, Kind.MEMORY_USE, host);
         lane.every(POLL_MS, "reporting memory use", this::poll);
     }
 
@@ -55,11 +50,13 @@ reports = new HostReports<>(catalog, Kind.MEMORY_USE, host);
             reports.withdraw();
             return;
         }
-        boolean urgent = placesVms || stored.filter(last -> !last.shortage().isEmpty()).isPresent();
+        boolean urgent =
+                placesVms || stored.filter(last -> !last.shortage().isEmpty()).isPresent();
         if (picture.living().contains(host) && (urgent || System.nanoTime() - nextSlowPollNs >= 0)) {
             nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
             Map<String, VmView> views = desk.look(host).toCompletableFuture().join();
-            MemoryUseEntry now = UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis());
+            MemoryUseEntry now =
+                    UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis());
             int hostMib = picture.hosts().get(host).memoryMib();
             MemoryUseEntry last = stored.orElse(null);
             if (urgent ? last == null || UseReport.differs(last, now, hostMib) : UseReport.differsInVms(last, now)) {

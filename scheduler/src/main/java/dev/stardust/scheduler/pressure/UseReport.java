@@ -6,7 +6,6 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryUseEntry;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;

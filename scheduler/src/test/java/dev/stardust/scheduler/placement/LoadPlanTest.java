@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -183,7 +184,8 @@ class LoadPlanTest {
     }
 
     private int settle(boolean packs, String seed) {
-        Map<String, CpuUseEntry.Use> loads = CpuUseEntry.ofVms(cluster.picture());
+        Map<String, CpuUseEntry.Use> loads = cluster.picture().vms().keySet().stream()
+                .collect(Collectors.toMap(vm -> vm, vm -> CpuUseEntry.ofVm(cluster.picture(), vm)));
         int moves = 0;
         for (List<RebalancePlan.Step> steps = plan(packs); !steps.isEmpty(); steps = plan(packs)) {
             RebalancePlan.Step step = steps.get(0);

@@ -1,14 +1,14 @@
 package dev.stardust.vm.actor;
 
-import java.util.Objects;
-import java.util.stream.LongStream;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.LongStream;
 
 /**
  * The status and metrics of a VM's virtio devices. The guest agent's metrics appear as an extra device named {@link
@@ -21,7 +21,7 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
     static final String GUEST = "guest";
 
     /** The gauge with the size of the writable layers. */
-    static final String LAYERS = "layers.bytes";
+    private static final String LAYERS = "layers.bytes";
 
     public DeviceReports {
         devices = List.copyOf(devices);
@@ -48,7 +48,10 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
     }
 
     private LongStream gauge(String name) {
-        return devices.stream().map(device -> device.metrics().gauges().get(name)).filter(Objects::nonNull).mapToLong(Long::longValue);
+        return devices.stream()
+                .map(device -> device.metrics().gauges().get(name))
+                .filter(Objects::nonNull)
+                .mapToLong(Long::longValue);
     }
 
     /** Returns whether the guest agent reports no open TCP connections. */
@@ -78,11 +81,19 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
 
     /** Adds the memory that the VM's network helper processes use on the host. */
     DeviceReports withNetworkMemory(long bytes) {
+        return withMemoryGauge("network.bytes", bytes);
+    }
+
+    /** Adds the size of the writable layers, unless it is null. */
+    DeviceReports withLayers(Long bytes) {
+        return bytes == null ? this : withMemoryGauge(LAYERS, bytes);
+    }
+
+    private DeviceReports withMemoryGauge(String name, long bytes) {
         return new DeviceReports(
                 devices.stream()
-                        .map(device -> device.name().equals(DeviceReport.MEMORY)
-                                ? device.withGauge("network.bytes", bytes)
-                                : device)
+                        .map(device ->
+                                device.name().equals(DeviceReport.MEMORY) ? device.withGauge(name, bytes) : device)
                         .toList(),
                 error);
     }

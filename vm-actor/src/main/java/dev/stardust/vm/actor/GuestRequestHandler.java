@@ -151,6 +151,8 @@ final class GuestRequestHandler {
                 .devices()
                 .thenCombine(guest, DeviceReports::of)
                 .thenCombine(host.networkMemory(m.vm()), DeviceReports::withNetworkMemory)
+                // A snapshot may replace the layers while they are measured.
+                .thenCombine(host.layerBytes(m.vm()).exceptionally(changing -> null), DeviceReports::withLayers)
                 .whenComplete((reports, failure) ->
                         m.replyTo().tell(failure == null ? reports : DeviceReports.failed(Causes.text(failure))));
     }

@@ -25,11 +25,13 @@ import dev.stardust.vm.start.SpareLinks;
 import dev.stardust.vm.start.SpareMachines;
 import dev.stardust.vm.start.VmNetworks;
 import dev.stardust.vm.start.WorkerMove;
+import dev.stardust.vm.volume.DiskReplicator;
 import dev.stardust.vm.volume.VolumeReplicator;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -57,6 +59,7 @@ public final class HostServices implements SpareMachines.Host {
             new BootHook(this),
             new SavedMemoryHook(this),
             new DiskHook(this),
+            new DiskReplicaHook(this),
             new VolumeHook(this),
             new LayerHook(this),
             new PersistentMemoryHook(this)));
@@ -81,6 +84,7 @@ public final class HostServices implements SpareMachines.Host {
     volatile Care care = Care.NONE;
     volatile Optional<PersistentMemories> persistent = Optional.empty();
     volatile Optional<VolumeReplicator> replicas = Optional.empty();
+    volatile Optional<DiskReplicator> diskReplicas = Optional.empty();
 
     /** @param lazy null if saved memory is always fetched completely */
     HostServices(
@@ -116,6 +120,7 @@ public final class HostServices implements SpareMachines.Host {
         disks.volumes().identifyBy(rules::volumes);
         requests.mergePagesIf(rules::mergesPages);
         replicas = Optional.of(copies.replicator());
+        diskReplicas = Optional.of(copies.disks());
     }
 
     /** Connects the background work to the operation queues of the VMs. */
@@ -183,6 +188,7 @@ public final class HostServices implements SpareMachines.Host {
                 hypervisors,
                 journal,
                 replicas,
+                diskReplicas,
                 this::runningVms);
     }
 
@@ -210,6 +216,11 @@ public final class HostServices implements SpareMachines.Host {
 
     long networkMemory(String vm) {
         return networks.memory(vm);
+    }
+
+    long layerBytes(String vm) throws IOException {
+        ResolvedSpec spec = records.spec(vm).orElseThrow(() -> new NoSuchFileException(vm));
+        return disks.layerBytes(spec);
     }
 
     void tearDown(String vm, boolean itsNetworks, boolean itsDisks) throws IOException {

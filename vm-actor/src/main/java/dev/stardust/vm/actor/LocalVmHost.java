@@ -177,6 +177,11 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     @Override
+    public CompletionStage<Long> layerBytes(String vm) {
+        return blocking.get(() -> services.layerBytes(vm));
+    }
+
+    @Override
     public ResolvedSpec made(ResolvedSpec spec) {
         return networked(spec).on(services.hypervisors.choose(spec));
     }

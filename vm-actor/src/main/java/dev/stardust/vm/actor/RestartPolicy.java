@@ -33,7 +33,7 @@ final class RestartPolicy {
                 };
         // Without live migration a drain moves a workload by restarting it.
         starts |= drained && !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
-        starts |= vm.wasStoppedFor(StopCause.Kind.MOVE);
+        starts |= vm.wasStoppedFor(StopCause.Kind.MOVE) || vm.wasStoppedFor(StopCause.Kind.SHUTDOWN);
         return starts
                 ? OptionalLong.of(RetryPolicy.BACKOFF.delay(vm.restarts() + 1L).toMillis())
                 : OptionalLong.empty();
@@ -45,6 +45,9 @@ final class RestartPolicy {
         // 'stardust kill' of older versions detects a pending restart by the words " follows after ".
         if (delay.isPresent() && vm.wasStoppedFor(StopCause.Kind.DRAIN)) {
             return "a restart follows after 'stardust node ready'";
+        }
+        if (vm.wasStoppedFor(StopCause.Kind.SHUTDOWN)) {
+            return "a restart follows after the host's next start";
         }
         if (vm.wasStoppedFor(StopCause.Kind.MOVE)) {
             return "a restart follows after the move";

@@ -18,6 +18,9 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause RESTORED =
             new StopCause(Kind.UNWANTED, "it was not running at the time of the backup");
 
+    /** A stop because the host reboots or powers off. */
+    public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");
+
     /** Ordered by how long the stop lasts. A later stop replaces the cause only if it lasts longer. */
     public enum Kind {
         /** The VM starts again at once. */
@@ -26,6 +29,8 @@ public record StopCause(Kind kind, String text) {
         MOVE,
         /** With {@code always} or {@code unless-stopped} the VM starts again when the drain ends. */
         DRAIN,
+        /** The VM starts again with its host's node, whatever its restart policy. */
+        SHUTDOWN,
         /** With {@code always} the VM starts again after its host has rebooted. */
         REQUEST,
         /** The cluster does not want the VM to run here, so no restart policy applies. */

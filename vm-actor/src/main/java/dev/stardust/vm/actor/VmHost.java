@@ -106,6 +106,11 @@ public interface VmHost {
     /** Returns the bytes of memory that the VM's network helper processes use, not counting its worker. */
     CompletionStage<Long> networkMemory(String vm);
 
+    /** Returns the size of the writable layers of the VM's disks and volumes. Internal: not part of the supported API. */
+    default CompletionStage<Long> layerBytes(String vm) {
+        return CompletableFuture.completedStage(0L);
+    }
+
     /** Deletes the VM's record, files and network interfaces. */
     CompletionStage<Void> delete(String vm);
 

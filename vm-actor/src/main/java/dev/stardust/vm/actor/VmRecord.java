@@ -201,9 +201,11 @@ public record VmRecord(
         return stopCause != null && stopCause.kind() == kind;
     }
 
-    /** Returns whether the VM was stopped only so that it can leave its host. */
+    /** Returns whether the VM was stopped only so that it can leave its host, or for the shutdown of its host. */
     boolean wasStoppedToLeave() {
-        return wasStoppedFor(StopCause.Kind.DRAIN) || wasStoppedFor(StopCause.Kind.MOVE);
+        return wasStoppedFor(StopCause.Kind.DRAIN)
+                || wasStoppedFor(StopCause.Kind.MOVE)
+                || wasStoppedFor(StopCause.Kind.SHUTDOWN);
     }
 
     /** Returns the record that a stopped VM has on the target of its move. A stop lasts until this host reboots. */

@@ -41,7 +41,14 @@ public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalance
                 picture.find(Kind.ARRIVALS, vm).stream()
                         .filter(entry -> entry.woken == null)
                         .map(entry -> Kind.ARRIVALS.put(
-                                vm, new ArrivalEntry(entry.epoch, entry.why, true, entry.rebalancedAtMs, entry.from, entry.leftAtMs)))
+                                vm,
+                                new ArrivalEntry(
+                                        entry.epoch,
+                                        entry.why,
+                                        true,
+                                        entry.rebalancedAtMs,
+                                        entry.from,
+                                        entry.leftAtMs)))
                         .toList(),
                 null);
     }

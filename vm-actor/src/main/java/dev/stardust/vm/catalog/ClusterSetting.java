@@ -1,12 +1,12 @@
 package dev.stardust.vm.catalog;
 
-import java.util.List;
-import dev.stardust.cluster.registry.LeaseLength;
-import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.LeaseLength;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -115,7 +115,8 @@ public enum ClusterSetting {
     /** Returns the length of the hosts' leases. Internal: not part of the supported API. */
     public static LeaseLength leaseLength(RegistryState state) {
         String key = Kind.SETTINGS.key(LEASE.label());
-        String seconds = state.get(key).map(entry -> Kind.SETTINGS.read(entry.value())).orElse(LEASE.usual);
+        String seconds =
+                state.get(key).map(entry -> Kind.SETTINGS.read(entry.value())).orElse(LEASE.usual);
         return new LeaseLength(TimeUnit.SECONDS.toMillis(Long.parseLong(seconds)), List.of(state.unchanged(key)));
     }
 

@@ -1,10 +1,9 @@
 package dev.stardust.vm.catalog;
 
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import java.util.HashMap;
-import java.util.Map;
 
 /**
  * A host's smoothed CPU load, under the cluster state key {@code cpu-use/ID}. It expires with the host's lease. All
@@ -43,7 +42,9 @@ public record CpuUseEntry(int other, Map<String, Use> vms) {
 
     /** Returns a VM's load. The report of its previous host counts until its new host lists it. */
     public static Use ofVm(Picture picture, String vm) {
-        return Stream.of(picture.find(Kind.PLACEMENTS, vm).map(Placement::host), picture.find(Kind.ARRIVALS, vm).map(ArrivalEntry::from))
+        return Stream.of(
+                        picture.find(Kind.PLACEMENTS, vm).map(Placement::host),
+                        picture.find(Kind.ARRIVALS, vm).map(ArrivalEntry::from))
                 .flatMap(Optional::stream)
                 .map(host -> of(picture, host).vms.get(vm))
                 .filter(Objects::nonNull)

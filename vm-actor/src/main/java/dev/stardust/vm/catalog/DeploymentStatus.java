@@ -1,7 +1,6 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.registry.Op;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
@@ -51,11 +50,14 @@ public record DeploymentStatus(int revision, RolloutEntry rollout) {
 
     /** Returns the cluster state keys, without their prefix, of the steps of a deployment's rolling update. */
     public static List<String> stepKeys(Picture picture, String deployment) {
-        return picture.all(Kind.ROLLOUT_STEPS).keySet().stream().filter(key -> key.startsWith(deployment + "/")).toList();
+        return picture.namesUnder(Kind.ROLLOUT_STEPS, deployment + "/");
     }
 
     /** Deletes as many steps as fit in a transaction beside other operations. The leader deletes the rest afterwards. */
     public static List<Op> deleteSteps(Picture picture, String deployment) {
-        return stepKeys(picture, deployment).stream().limit(MAX_DELETED_STEPS).map(Kind.ROLLOUT_STEPS::delete).toList();
+        return stepKeys(picture, deployment).stream()
+                .limit(MAX_DELETED_STEPS)
+                .map(Kind.ROLLOUT_STEPS::delete)
+                .toList();
     }
 }

@@ -97,7 +97,8 @@ public record HostEntry(
     private static final List<Feature> FEATURES = List.of(
             new Feature(PERSISTENT_MEMORY_LEVEL, "persistent memory", vm -> vm.persistentMemory() != null),
             new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.shape().equals(Shape.DEFAULT)),
-            new Feature(STORAGE_LEVEL, "deduplication", Extras::setsDedup));
+            new Feature(STORAGE_LEVEL, "deduplication", Extras::setsDedup),
+            new Feature(RESILIENCE_LEVEL, "replicated disks", Extras::replicatesDisks));
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

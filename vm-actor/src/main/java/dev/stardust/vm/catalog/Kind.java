@@ -30,6 +30,9 @@ public final class Kind<T> {
 
     public static final Kind<DrainEntry> DRAINS = json("drains/", DrainEntry.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<ShutdownEntry> SHUTDOWNS = json("shutdowns/", ShutdownEntry.class);
+
     /** Replication progress by host. A host without an entry runs a version that predates drains. */
     public static final Kind<CopyEntry> COPIES = json("copies/", CopyEntry.class);
 
@@ -133,6 +136,7 @@ public final class Kind<T> {
             STOPPED,
             HOST_NAMES,
             DRAINS,
+            SHUTDOWNS,
             REMOVED,
             COPIES,
             LABELS,

@@ -16,7 +16,11 @@ public final class MemoryCost {
                 && on.driver().has(Capability.WORKER_CONNECTS)
                 && vm.linux() != null
                 && vm.networks().stream().anyMatch(ResolvedSpec.Nic::usesNat);
-        return vm.strict() || passt || vm.extras().mounts() || vm.extras().persistentMemory() != null;
+        return vm.strict()
+                || passt
+                || vm.extras().mounts()
+                || vm.extras().replicatesDisks()
+                || vm.extras().persistentMemory() != null;
     }
 
     static int mib(ResolvedSpec vm, Hypervisor on) {

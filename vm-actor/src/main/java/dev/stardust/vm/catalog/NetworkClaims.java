@@ -1,6 +1,5 @@
 package dev.stardust.vm.catalog;
 
-import java.util.function.BiFunction;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -19,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiFunction;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -202,8 +202,7 @@ public final class NetworkClaims {
         Set<String> own = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
         Map<String, Optional<VmEntry>> known = new HashMap<>();
         BiFunction<String, Boolean, VmEntry> holderOf = (port, onCluster) -> known.computeIfAbsent(
-                        port + onCluster,
-                        key -> picture.index().publishersOf(port, onCluster).stream()
+                        port + onCluster, key -> picture.index().publishersOf(port, onCluster).stream()
                                 .filter(other -> !own.contains(other))
                                 .findFirst()
                                 .map(picture.vms()::get))
@@ -211,7 +210,8 @@ public final class NetworkClaims {
         for (VmEntry vm : vms) {
             for (String port : clusterPorts(vm)) {
                 VmEntry holder = holderOf.apply(port, true);
-                refuseIfTaken(vm, port, holder == null || isSameOwner(vm, holder) ? holderOf.apply(port, false) : holder);
+                refuseIfTaken(
+                        vm, port, holder == null || isSameOwner(vm, holder) ? holderOf.apply(port, false) : holder);
             }
             natPorts(vm).forEach(port -> refuseIfTaken(vm, port, holderOf.apply(port, true)));
         }

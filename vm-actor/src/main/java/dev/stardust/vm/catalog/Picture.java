@@ -1,15 +1,15 @@
 package dev.stardust.vm.catalog;
 
-import java.util.ArrayList;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Entry;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Hypervisor;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,8 +39,8 @@ public final class Picture {
             HashPMap<Kind<?>, TreePMap<String, Object>> values,
             HashPMap<String, Long> revisions,
             HashPMap<String, String> unreadable,
- VmIndex index) {
-this.index = index;
+            VmIndex index) {
+        this.index = index;
         this.revision = revision;
         this.values = values;
         this.revisions = revisions;
@@ -71,7 +71,10 @@ this.index = index;
     /** Fails like {@link #all} if an entry that it covers cannot be parsed. Internal: not part of the supported API. */
     public VmIndex index() {
         if (!unreadable.isEmpty()) {
-            Stream.concat(VmIndex.OF_VMS.stream(), Stream.of(Kind.HOSTS, Kind.VOLUMES, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS)).forEach(this::all);
+            Stream.concat(
+                            VmIndex.OF_VMS.stream(),
+                            Stream.of(Kind.HOSTS, Kind.VOLUMES, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS))
+                    .forEach(this::all);
         }
         return index;
     }
@@ -100,10 +103,10 @@ this.index = index;
             }
             if (event instanceof WatchEvent.Written written) {
                 next = next.written(written.entry(), event.revision());
-keys.add(written.entry().key());
+                keys.add(written.entry().key());
             } else if (event instanceof WatchEvent.Deleted deleted) {
                 next = next.without(deleted.key(), event.revision());
-keys.add(deleted.key());
+                keys.add(deleted.key());
             }
         }
         return keys.isEmpty() ? this : next.indexedAfter(this, keys);
@@ -120,14 +123,16 @@ keys.add(deleted.key());
                     at,
                     values.plus(kind, table),
                     revisions.plus(entry.key(), entry.modRevision()),
-                    unreadable.minus(entry.key()), index);
+                    unreadable.minus(entry.key()),
+                    index);
         } catch (IllegalArgumentException e) {
             Picture old = without(entry.key(), at);
             return new Picture(
                     at,
                     old.values,
                     old.revisions.plus(entry.key(), entry.modRevision()),
-                    unreadable.plus(entry.key(), String.valueOf(e.getMessage())), index);
+                    unreadable.plus(entry.key(), String.valueOf(e.getMessage())),
+                    index);
         }
     }
 
@@ -158,6 +163,14 @@ keys.add(deleted.key());
             }
         }
         return (Map<String, T>) table(kind);
+    }
+
+    /** Returns the names in a table that start with a prefix, in order. Internal: not part of the supported API. */
+    public List<String> namesUnder(Kind<?> kind, String prefix) {
+        all(kind);
+        return table(kind).tailMap(prefix).keySet().stream()
+                .takeWhile(name -> name.startsWith(prefix))
+                .toList();
     }
 
     /** Looks up one entry. */

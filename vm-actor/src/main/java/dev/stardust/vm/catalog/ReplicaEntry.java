@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.function.UnaryOperator;
 
 /**
- * The replica of a volume in the chunk store, under the cluster state key {@code replicas/VOLUME}: a base manifest plus
+ * The replica of a volume in the chunk store, under the cluster state key {@code replicas/VOLUME}, or of a VM's own disk ({@link DiskReplicas}): a base manifest plus
  * a chain of the write batches that the guest has flushed since. Ids are hex.
  *
  * @param holder id of the host whose local copy has all of this data, and possibly newer writes
@@ -23,8 +23,6 @@ import java.util.function.UnaryOperator;
  * @param batches the number of those batches
  */
 public record ReplicaEntry(String holder, String base, String head, String since, long bytes, int batches) {
-    /** Starts the name of the replica of a VM's own disk. No volume has such a name. Internal: not part of the supported API. */
-    public static final String OF_DISKS = "@";
 
     /** Creates a replica without batches. */
     public static ReplicaEntry of(String holder, String base) {
@@ -66,8 +64,8 @@ public record ReplicaEntry(String holder, String base, String head, String since
         if (!picture.isAt(vm, place.host(), place.epoch())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm + " now belongs to another host, so this host may no longer write to its volume "
-                            + volume);
+                    "VM " + vm + " now belongs to another host, so this host may no longer write to "
+                            + DiskReplicas.describe(volume));
         }
         ReplicaEntry entry = next.apply(picture.find(Kind.REPLICAS, volume).orElse(null));
         return new Change<>(

@@ -28,13 +28,23 @@ public record RolloutEntry(
         String failure,
         Boolean unwritten) {
     /** Creates the entry of a deploy that was written in one transaction. */
-    public RolloutEntry(String id, State state, Update update, byte[] changes, int previous, int revision, String previousSize, String note, String failure) {
+    public RolloutEntry(
+            String id,
+            State state,
+            Update update,
+            byte[] changes,
+            int previous,
+            int revision,
+            String previousSize,
+            String note,
+            String failure) {
         this(id, state, update, changes, previous, revision, previousSize, note, failure, null);
     }
 
     /** Returns the entry of a large deploy. */
     public RolloutEntry large(boolean written) {
-        return new RolloutEntry(id, state, update, null, previous, revision, previousSize, note, failure, written ? null : true);
+        return new RolloutEntry(
+                id, state, update, null, previous, revision, previousSize, note, failure, written ? null : true);
     }
 
     /** The state of a rollout. */

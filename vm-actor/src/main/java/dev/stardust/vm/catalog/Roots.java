@@ -1,11 +1,9 @@
 package dev.stardust.vm.catalog;
 
-import java.util.LinkedHashSet;
-import java.util.Optional;
-import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.volume.WriteBatch;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -17,9 +15,11 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -43,6 +43,7 @@ public final class Roots {
             Kind.HOST_NAMES,
             Kind.REMOVED,
             Kind.DRAINS,
+            Kind.SHUTDOWNS,
             Kind.COPIES,
             Kind.LABELS,
             Kind.FENCED,
@@ -238,7 +239,9 @@ public final class Roots {
                 chunks.forEach(pieces, keep);
             } catch (IOException e) {
                 throw new IOException(
-                        "cannot list the chunks of " + owners.iterator().next() + "; if its data is lost, remove it: " + e.getMessage(), e);
+                        "cannot list the chunks of " + owners.iterator().next() + "; if its data is lost, remove it: "
+                                + e.getMessage(),
+                        e);
             }
         });
     }

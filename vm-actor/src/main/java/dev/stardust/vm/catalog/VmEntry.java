@@ -1,6 +1,7 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
@@ -139,8 +140,11 @@ public record VmEntry(
     /** Returns this VM restored to a snapshot. If the snapshot has no memory, a VM of a deployment boots its current revision. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
         ContainerRules.requireSameRuntime(spec, other);
-        VmEntry restored =
-                asMade().at(snapshot).restoredAs(SpecChange.namingImages(SpecRestore.into(spec, other), this));
+        ResolvedSpec saved = SpecChange.namingImages(SpecRestore.into(spec, other), this);
+        Extras durable = saved.extras().toBuilder()
+                .durability(spec.extras().durability())
+                .build();
+        VmEntry restored = asMade().at(snapshot).restoredAs(saved.withExtras(durable));
         if (revision != null) {
             restored = restored.running(
                     VmRevision.of(revision.number()).growing(snapshot.equals(spec.base()) ? grownDisks() : null));

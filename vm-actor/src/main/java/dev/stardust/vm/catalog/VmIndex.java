@@ -1,13 +1,12 @@
 package dev.stardust.vm.catalog;
 
-import java.util.Map;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
-import java.util.ArrayList;
-import java.util.HashSet;
-
 import org.pcollections.HashTreePMap;
 import org.pcollections.PMap;
 import org.pcollections.TreePMap;
@@ -20,7 +19,8 @@ public final class VmIndex {
     static final VmIndex EMPTY = new VmIndex(HashTreePMap.empty());
 
     /** The tables whose entries are named after a VM and matter to its rows. */
-    static final List<Kind<?>> OF_VMS = List.of(Kind.VMS, Kind.PLACEMENTS, Kind.RESIZES, Kind.BOOKINGS, Kind.MIGRATIONS, Kind.ADDRESSES, Kind.ARRIVALS);
+    static final List<Kind<?>> OF_VMS = List.of(
+            Kind.VMS, Kind.PLACEMENTS, Kind.RESIZES, Kind.BOOKINGS, Kind.MIGRATIONS, Kind.ADDRESSES, Kind.ARRIVALS);
 
     /** The digits of a revision, which make names sort by it. */
     private static final int DIGITS = 19;
@@ -78,7 +78,9 @@ public final class VmIndex {
             } else if (kind == Kind.HOSTS) {
                 vms.addAll(vmsOn(name));
             } else if (kind == Kind.CPU_USE) {
-                Stream.of(before, after).forEach(picture -> vms.addAll(CpuUseEntry.of(picture, name).vms().keySet()));
+                Stream.of(before, after)
+                        .forEach(picture ->
+                                vms.addAll(CpuUseEntry.of(picture, name).vms().keySet()));
             } else if (kind == Kind.VOLUMES) {
                 volumes.add(name);
             }
@@ -107,7 +109,8 @@ public final class VmIndex {
         return new VmIndex(next);
     }
 
-    private static PMap<Key, TreePMap<String, Integer>> add(PMap<Key, TreePMap<String, Integer>> counts, Row row, int amount) {
+    private static PMap<Key, TreePMap<String, Integer>> add(
+            PMap<Key, TreePMap<String, Integer>> counts, Row row, int amount) {
         TreePMap<String, Integer> members = counts.getOrDefault(row.key(), TreePMap.empty());
         int sum = members.getOrDefault(row.member(), 0) + amount;
         members = sum == 0 ? members.minus(row.member()) : members.plus(row.member(), sum);
@@ -115,7 +118,9 @@ public final class VmIndex {
     }
 
     private static List<Row> rowsOfVolume(Picture picture, String volume) {
-        return picture.find(Kind.VOLUMES, volume).stream().map(entry -> new Row(Table.HOST_VOLUMES, entry.host(), volume)).toList();
+        return picture.find(Kind.VOLUMES, volume).stream()
+                .map(entry -> new Row(Table.HOST_VOLUMES, entry.host(), volume))
+                .toList();
     }
 
     private static List<Row> rowsOfVm(Picture picture, String name) {
@@ -129,18 +134,28 @@ public final class VmIndex {
                 .flatMap(spec -> spec.extras().volumes().stream())
                 .forEach(volume -> rows.add(new Row(Table.VOLUME_USERS, volume.name(), name)));
         // A rolling update has yet to write some entries, and may roll back to others.
-        Stream.concat(Stream.of(vm), picture.find(Kind.ROLLOUT_STEPS, vm.deployment() + "/" + name).map(RolloutEntry.Step::other).stream())
+        Stream.concat(
+                        Stream.of(vm),
+                        picture
+                                .find(Kind.ROLLOUT_STEPS, vm.deployment() + "/" + name)
+                                .map(RolloutEntry.Step::other)
+                                .stream())
                 .forEach(entry -> {
-                    NetworkClaims.clusterPorts(entry).forEach(port -> rows.add(new Row(Table.CLUSTER_PORTS, port, name)));
+                    NetworkClaims.clusterPorts(entry)
+                            .forEach(port -> rows.add(new Row(Table.CLUSTER_PORTS, port, name)));
                     NetworkClaims.natPorts(entry).forEach(port -> rows.add(new Row(Table.NAT_PORTS, port, name)));
                 });
-        NetworkMember.addressOf(picture, name).ifPresent(address -> rows.add(new Row(Table.ADDRESSES, "", address.toString())));
+        NetworkMember.addressOf(picture, name)
+                .ifPresent(address -> rows.add(new Row(Table.ADDRESSES, "", address.toString())));
         picture.find(Kind.PLACEMENTS, name).map(Placement::host).ifPresent(host -> {
             rows.add(new Row(Table.HOST_VMS, host, name));
             rows.add(new Row(Table.HOST_ARRIVALS, host, padded(picture.revisionOf(Kind.PLACEMENTS, name)) + name));
             rows.add(new Row(new Key(Table.HOST_SUMS, host), MIB, picture.reservedMib(vm, host)));
             rows.add(new Row(new Key(Table.HOST_SUMS, host), VCPUS, picture.reservedCpus(vm)));
-            rows.add(new Row(new Key(Table.HOST_SUMS, host), MILLICORES, CpuUseEntry.ofVm(picture, name).wanted()));
+            rows.add(new Row(
+                    new Key(Table.HOST_SUMS, host),
+                    MILLICORES,
+                    CpuUseEntry.ofVm(picture, name).wanted()));
             if (!vm.group().isEmpty()) {
                 rows.add(new Row(Table.HOST_GROUPS, host, vm.group()));
             }

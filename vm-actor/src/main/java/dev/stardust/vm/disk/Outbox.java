@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Passes a guest's writes to a replicated volume from the worker to the node. The worker logs the writes in a file and
+ * Passes a guest's writes to a replicated volume or disk from the worker to the node. The worker logs the writes in a file and
  * hands it over by renaming it. The node deletes the file once other hosts have the data, and a guest flush waits for
  * that. Thread-safe.
  */
@@ -26,10 +26,12 @@ public final class Outbox implements AutoCloseable {
     /** The event that announces a handed-over file. */
     public static final String EVENT = "outbox";
 
+    private static final String FILLING = ".new";
+
     /** The size at which the file is handed over without a flush. Larger writes are split into records of this size. */
     private static final int FULL_BYTES = 8 << 20;
 
-    private static final String WAITS = "waiting for its volume writes to be replicated to other hosts";
+    private static final String WAITS = "waiting for its disk writes to be replicated to other hosts";
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
 
     /** A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. */
@@ -47,11 +49,24 @@ public final class Outbox implements AutoCloseable {
     /** Until this time, writes wait so that a flush that timed out can be retried first. */
     private long flushFirstNs = System.nanoTime();
 
-    Outbox(Volume volume, Path folder, DiskEvents events) {
+    /** Returns the handed-over file of a disk, given its first delta: {@code outbox} for a volume, and {@code outbox-disk0} for {@code disk0.delta}. */
+    public static Path of(Path delta) {
+        String name = delta.getFileName().toString();
+        return delta.resolveSibling(name.contains(".") ? FILE + "-" + name.substring(0, name.indexOf('.')) : FILE);
+    }
+
+    /** Returns the first delta of the disk that a file of an outbox belongs to. */
+    public static Path deltaOf(Path file) {
+        String disk = file.getFileName().toString().substring(FILE.length()).replace(FILLING, "");
+        return file.resolveSibling(disk.isEmpty() ? "delta" : disk.substring(1) + ".delta");
+    }
+
+    /** @param given the file that is handed over */
+    Outbox(Volume volume, Path given, DiskEvents events) {
         this.volume = volume;
         this.events = events;
-        given = folder.resolve(FILE);
-        filling = folder.resolve(FILE + ".new");
+        this.given = given;
+        filling = given.resolveSibling(given.getFileName() + FILLING);
     }
 
     /**

@@ -45,7 +45,12 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Returns a replacement for this backend that also logs writes to an {@link Outbox} in that directory. */
     public VolumeBlockBackend withOutbox(Path folder, DiskEvents events) {
-        return new VolumeBlockBackend(volume, content, new Outbox(volume, folder, events));
+        return withOutboxFile(folder.resolve(Outbox.FILE), events);
+    }
+
+    /** Like {@link #withOutbox}, for the file of {@link Outbox#of}. Internal: not part of the supported API. */
+    public VolumeBlockBackend withOutboxFile(Path file, DiskEvents events) {
+        return new VolumeBlockBackend(volume, content, new Outbox(volume, file, events));
     }
 
     /**

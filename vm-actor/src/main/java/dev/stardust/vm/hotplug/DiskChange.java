@@ -49,6 +49,7 @@ record DiskChange(LiveVm vm) {
         HostDisks.delete(vm.directory(), last);
         vm.apply(LiveVm.shaped(
                 withDisks(vm.spec().disks().subList(0, last)), vm.shape().withAttached(Shape.disk(last), true)));
+        vm.host.diskReplicas().ifPresent(replicas -> LiveVm.await(replicas.forgetOthers(vm.spec(), vm.epoch())));
     }
 
     void addMissing(ResolvedSpec wanted) {
@@ -75,6 +76,9 @@ record DiskChange(LiveVm vm) {
                 Stream.concat(vm.spec().disks().stream(), Stream.of(disk)).toList());
         HostDisks.discardDetached(name -> Optional.of(vm.spec()), next, vm.directory());
         vm.host.disks().prepareDisk(next, index);
+        if (vm.host.diskReplicas().isPresent()) {
+            vm.host.diskReplicas().get().add(next, vm.epoch(), index);
+        }
         if (attached) {
             attach(next, Shape.disk(index));
         } else {
@@ -91,6 +95,9 @@ record DiskChange(LiveVm vm) {
 
     private void grow(int index, ResolvedSpec.Disk larger) throws IOException {
         String name = Shape.disk(index);
+        if (vm.host.diskReplicas().isPresent()) {
+            vm.host.diskReplicas().get().grow(vm.spec(), index, larger.manifest());
+        }
         long bytes = vm.host.growth().grow(vm.spec(), index, larger.manifest(), vm.machine());
         vm.record(vm.host.growth().recover(vm.spec())); // The VM may stop before its file system has grown.
         vm.report("grew " + name + " to " + (bytes >> 20) + " MiB");

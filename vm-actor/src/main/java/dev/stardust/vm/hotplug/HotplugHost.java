@@ -7,6 +7,7 @@ import dev.stardust.vm.start.HypervisorChoice;
 import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.VmNetworks;
 import dev.stardust.vm.start.WorkerMove;
+import dev.stardust.vm.volume.DiskReplicator;
 import dev.stardust.vm.volume.VolumeReplicator;
 import java.util.Optional;
 
@@ -20,4 +21,5 @@ public record HotplugHost(
         HypervisorChoice hypervisors,
         ChangeJournal journal,
         Optional<VolumeReplicator> replicas,
+        Optional<DiskReplicator> diskReplicas,
         FreePorts.RunningVms running) {}

@@ -25,6 +25,7 @@ import java.util.Set;
  * @param shape its hotplug limits and topology
  * @param hardware its running or saved machine; null before it boots, and if it does not support hotplug
  * @param dedup whether the writes to its disks are deduplicated; null for the default, which depends on its isolation
+ * @param durability {@code replicated} if the flushed writes to its own disks are also stored on other hosts; otherwise null
  */
 public record Extras(
         @JsonAnySetter Map<String, JsonNode> devices,
@@ -33,13 +34,15 @@ public record Extras(
         PersistentMemory persistentMemory,
         Shape shape,
         Hardware hardware,
-        Boolean dedup) {
+        Boolean dedup,
+        String durability) {
     /** No optional devices or mounts. */
     public static final Extras NONE = builder().build();
 
     /** The fields that a container cannot use, apart from the devices. */
     static final List<String> VM_ONLY = List.of("maxCpus", "maxMemory", "sockets", "persistentMemory", "secureBoot");
 
+    private static final String REPLICATED = "replicated";
     private static final String CD = "cd";
     private static final String VSOCK = "vsock";
 
@@ -52,6 +55,18 @@ public record Extras(
         volumes = volumes == null ? List.of() : List.copyOf(volumes);
         folders = folders == null ? List.of() : List.copyOf(folders);
         shape = shape == null ? Shape.DEFAULT : shape;
+    }
+
+    /** Creates a value with local disks. */
+    public Extras(
+            Map<String, JsonNode> devices,
+            List<VolumeMount> volumes,
+            List<FolderMount> folders,
+            PersistentMemory persistentMemory,
+            Shape shape,
+            Hardware hardware,
+            Boolean dedup) {
+        this(devices, volumes, folders, persistentMemory, shape, hardware, dedup, null);
     }
 
     /** Creates a value without persistent memory. */
@@ -71,12 +86,15 @@ public record Extras(
         PersistentMemory persistent = PersistentMemoryFields.read(
                 in, memoryMib, devices.get("balloon").asBoolean());
         boolean dedup = in.flag("dedup", true);
+        boolean replicated = in.text("durability", "local", VolumeFields.DURABILITY, "local or replicated")
+                .equals(REPLICATED);
         return builder()
                 .devices(devices)
                 .volumes(mounts.volumes())
                 .folders(mounts.folders())
                 .persistentMemory(persistent)
                 .dedup(in.has("dedup") ? dedup : null)
+                .durability(replicated ? REPLICATED : null)
                 .shape(VmLimits.readShape(in, cpus, memoryMib))
                 .build();
     }
@@ -118,12 +136,20 @@ public record Extras(
         if (dedup != null) {
             all.put("dedup", dedup);
         }
+        if (durability != null) {
+            all.put("durability", durability);
+        }
         return all;
     }
 
     /** Whether the VM mounts any volume or host directory. */
     public boolean mounts() {
         return !volumes.isEmpty() || !folders.isEmpty();
+    }
+
+    /** Whether the VM's own disks are replicated. */
+    public boolean replicatesDisks() {
+        return durability != null;
     }
 
     /** Whether the vsock device is enabled. */
@@ -182,12 +208,15 @@ public record Extras(
      * VM that starts from a snapshot or a base may override them.
      */
     public Extras withoutHostSettings() {
-        return toBuilder().dedup(null).build();
+        return toBuilder().dedup(null).durability(null).build();
     }
 
     /** Returns a copy with the host-side settings that {@code request} sets. See {@link #withoutHostSettings}. */
     public Extras overriddenBy(Extras request) {
-        return toBuilder().dedup(request.dedup == null ? dedup : request.dedup).build();
+        return toBuilder()
+                .dedup(request.dedup == null ? dedup : request.dedup)
+                .durability(request.durability == null ? durability : request.durability)
+                .build();
     }
 
     /** Whether the VM or one of its volumes sets {@code dedup}. */
@@ -209,7 +238,8 @@ public record Extras(
                 .persistentMemory(persistentMemory)
                 .shape(shape)
                 .hardware(hardware)
-                .dedup(dedup);
+                .dedup(dedup)
+                .durability(durability);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -221,6 +251,7 @@ public record Extras(
         private Shape shape;
         private Hardware hardware;
         private Boolean dedup;
+        private String durability;
 
         private Builder() {}
 
@@ -259,8 +290,13 @@ public record Extras(
             return this;
         }
 
+        public Builder durability(String value) {
+            durability = value;
+            return this;
+        }
+
         public Extras build() {
-            return new Extras(devices, volumes, folders, persistentMemory, shape, hardware, dedup);
+            return new Extras(devices, volumes, folders, persistentMemory, shape, hardware, dedup, durability);
         }
     }
 }

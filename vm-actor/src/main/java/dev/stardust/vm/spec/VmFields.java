@@ -95,6 +95,16 @@ final class VmFields {
                     "snapshots",
                     "a VM with a host directory or 'boot: bios' cannot be snapshotted: remove 'snapshots'");
         }
+        if (extras.replicatesDisks() && rules.from() == Rules.Origin.SNAPSHOT) {
+            in.error(
+                    "restartFrom",
+                    "a VM with 'durability: replicated' restarts from its replicas, which are newer than any snapshot: remove 'restartFrom'");
+        }
+        if (extras.replicatesDisks() && base == null && disks.stream().allMatch(VmSpec.Disk::readOnly)) {
+            in.error(
+                    "durability",
+                    "applies to the VM's own disks, but it has no writable one: set 'image', or set 'durability' on a volume");
+        }
         in.finish();
         String suffix = in.has("count") ? "-" + count : "";
         if ((file.prefix + name + suffix).length() > MAX_NAME_LENGTH) {

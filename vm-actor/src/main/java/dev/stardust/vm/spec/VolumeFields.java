@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  */
 record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
 
-    private static final Pattern DURABILITY = Pattern.compile("local|replicated");
+    static final Pattern DURABILITY = Pattern.compile("local|replicated");
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
     /**

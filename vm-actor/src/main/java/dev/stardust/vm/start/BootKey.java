@@ -57,6 +57,7 @@ public final class BootKey {
                 || linux.initrd() != null
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
                 || spec.extras().mounts()
+                || spec.extras().replicatesDisks()
                 || spec.extras().persistentMemory() != null
                 || spec.extras().cd() != null
                 || ((cluster || !hypervisors.choose(spec).has(Capability.USER_NETWORK))

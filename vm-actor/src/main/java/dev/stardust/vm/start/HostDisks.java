@@ -11,11 +11,13 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.DeltaEncryption;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
+import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
@@ -129,9 +131,19 @@ public final class HostDisks {
             if (StartSource.of(spec).isColdBoot()) {
                 rebase(spec, folder, disks.size());
             }
-            disks.add(disk(spec.name(), folder, serial(disks.size()), disk, mappedBytes(spec, disk)));
+            disks.add(withDurability(
+                    spec, disk(spec.name(), folder, serial(disks.size()), disk, mappedBytes(spec, disk))));
         }
         return disks;
+    }
+
+    private static DiskFiles withDurability(ResolvedSpec spec, DiskFiles disk) {
+        return spec.extras().replicatesDisks() && !disk.readOnly() ? disk.withCopies() : disk;
+    }
+
+    /** Returns the file in which a replicated disk hands its writes to the node. */
+    public Path outbox(String vm, int disk) {
+        return Outbox.of(directories.of(vm).resolve(serial(disk) + ".delta"));
     }
 
     /** Describes the disks and volumes of a VM, whose files exist and may be in use. */
@@ -139,8 +151,13 @@ public final class HostDisks {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
             String serial = serial(disks.size());
-            disks.add(DiskFiles.of(
-                    visibleLayers(directories.of(spec.name()), serial, disk), serial, disk.readOnly(), disk.limit()));
+            disks.add(withDurability(
+                    spec,
+                    DiskFiles.of(
+                            visibleLayers(directories.of(spec.name()), serial, disk),
+                            serial,
+                            disk.readOnly(),
+                            disk.limit())));
         }
         for (VolumeMount volume : spec.extras().volumes()) {
             disks.add(volumes.describe(volume));
@@ -153,6 +170,18 @@ public final class HostDisks {
         Path folder = directories.of(spec.name());
         rebase(spec, folder, index);
         disk(spec.name(), folder, serial(index), spec.disks().get(index), 0);
+    }
+
+    /** Returns the size of the data in the layers of a VM's writable disks and volumes. */
+    public long layerBytes(ResolvedSpec spec) throws IOException {
+        long bytes = 0;
+        for (int i = 0; i < spec.disks().size() + spec.extras().volumes().size(); i++) {
+            DiskLayers layers = layers(spec, i, 0);
+            for (int layer = 0; layer <= layers.top(); layer++) {
+                bytes += Files.exists(layers.delta(layer)) ? DiskUsage.allocatedBytes(layers.delta(layer)) : 0;
+            }
+        }
+        return bytes;
     }
 
     /** Returns the extent maps that this host's disks share. */

@@ -247,7 +247,9 @@ public final class MachineRequests {
     }
 
     static boolean isAlone(Devices devices, ResolvedSpec spec) {
-        boolean ownFiles = !spec.extras().volumes().isEmpty() || spec.extras().persistentMemory() != null;
+        boolean ownFiles = !spec.extras().volumes().isEmpty()
+                || spec.extras().replicatesDisks()
+                || spec.extras().persistentMemory() != null;
         boolean connects = devices.connects() && spec.hypervisor().driver().has(Capability.WORKER_CONNECTS);
         return spec.strict() || connects || ownFiles;
     }

@@ -17,6 +17,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -76,18 +77,23 @@ public final class VolumeReplicator implements AutoCloseable {
     private final Lane threads = Background.shared().lane("replicas", Lane.UNLIMITED);
     private final Lane clock = Background.shared().lane("replicas-clock");
 
-    /** The replicated volumes that VMs on this host write to, by name. */
+    /** The replicated volumes and disks that VMs on this host write to, by the name of their replica. */
     private final Map<String, Replication> replications = new ConcurrentHashMap<>();
 
     /** The replication state of one volume. Its monitor is held while the volume's files or latest batch change. */
     private static final class Replication {
         private final AtomicBoolean queued = new AtomicBoolean();
         private final AtomicBoolean folding = new AtomicBoolean();
+        private final Path outbox;
         private Writer writer;
         private boolean failing;
 
         /** Counts VM starts with this volume. Each start begins a new chain of batches. */
         private int starts;
+
+        Replication(Path outbox) {
+            this.outbox = outbox;
+        }
     }
 
     /** The VM that writes to a volume, and the epoch of its placement on this host. */
@@ -122,13 +128,54 @@ public final class VolumeReplicator implements AutoCloseable {
 
     /** Resumes replication for a VM that is already running, for example after a restart of the node. */
     public void resume(ResolvedSpec spec, long epoch) {
-        Writer vm = new Writer(spec.name(), epoch);
-        written(spec).filter(volume -> volume.replicated() != null).forEach(volume -> {
-            Replication replication = replications.computeIfAbsent(volume.name(), name -> new Replication());
-            synchronized (replication) {
-                replication.writer = vm;
-            }
-        });
+        written(spec)
+                .filter(volume -> volume.replicated() != null)
+                .forEach(volume -> resume(spec.name(), epoch, volume.name(), outbox(volume.name())));
+    }
+
+    /** Resumes the replication of one volume or disk. */
+    void resume(String vm, long epoch, String replica, Path outbox) {
+        Replication replication = replications.computeIfAbsent(replica, name -> new Replication(outbox));
+        synchronized (replication) {
+            replication.writer = new Writer(vm, epoch);
+        }
+    }
+
+    /** Begins a new chain of batches for a disk that no machine has open. {@code base} is its whole content. Blocks. */
+    void begin(String vm, long epoch, String replica, Path outbox, String base) throws IOException {
+        Replication replication = replications.computeIfAbsent(replica, name -> new Replication(outbox));
+        synchronized (replication) {
+            replication.writer = null;
+            replication.starts++;
+            Files.deleteIfExists(outbox);
+            Writer writer = new Writer(vm, epoch);
+            await(write(writer, replica, before -> ReplicaEntry.of(self, base)));
+            replication.writer = writer;
+        }
+    }
+
+    /** Replaces the base of a replica in use by one with the same content. Blocks. */
+    void replaceBase(String replica, BaseChange change) throws IOException {
+        Replication replication = replications.get(replica);
+        synchronized (replication) {
+            String base = change.apply(await(catalog.current())
+                    .require(Kind.REPLICAS, "volume", replica)
+                    .base());
+            await(write(
+                    replication.writer,
+                    replica,
+                    now -> new ReplicaEntry(self, base, now.head(), now.since(), now.bytes(), now.batches())));
+        }
+    }
+
+    /** Computes a manifest from another. */
+    interface BaseChange {
+        String apply(String base) throws IOException;
+    }
+
+    /** Stops watching the replicas whose names start with this. */
+    void release(String prefix) {
+        replications.keySet().removeIf(name -> name.startsWith(prefix));
     }
 
     /** Synchronizes the volumes of a starting VM with their replicas. */
@@ -147,7 +194,7 @@ public final class VolumeReplicator implements AutoCloseable {
                 && catalog.now().find(Kind.REPLICAS, name).isEmpty()) {
             return;
         }
-        Replication replication = replications.computeIfAbsent(name, none -> new Replication());
+        Replication replication = replications.computeIfAbsent(name, none -> new Replication(outbox(name)));
         synchronized (replication) {
             replication.writer = null;
             replication.starts++;
@@ -215,7 +262,7 @@ public final class VolumeReplicator implements AutoCloseable {
     /** Starts to replicate any new writes from the workers. Does not block. */
     public void poll() {
         replications.forEach((name, replication) -> {
-            if (Files.exists(outbox(name), LinkOption.NOFOLLOW_LINKS)
+            if (Files.exists(replication.outbox, LinkOption.NOFOLLOW_LINKS)
                     && replication.queued.compareAndSet(false, true)) {
                 threads.execute(() -> replicate(name, replication));
             }
@@ -230,7 +277,7 @@ public final class VolumeReplicator implements AutoCloseable {
     private void replicate(String volume, Replication replication) {
         synchronized (replication) {
             replication.queued.set(false);
-            Path file = outbox(volume);
+            Path file = replication.outbox;
             if (replication.writer == null || !Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
                 return;
             }
@@ -255,7 +302,10 @@ public final class VolumeReplicator implements AutoCloseable {
                 }
             } catch (IOException | RuntimeException e) {
                 LOG.atLevel(replication.failing ? Level.DEBUG : Level.WARN)
-                        .log("the latest writes to volume {} are not replicated yet: {}", volume, Causes.text(e));
+                        .log(
+                                "the latest writes to {} are not replicated yet: {}",
+                                DiskReplicas.describe(volume),
+                                Causes.text(e));
                 replication.failing = true;
             }
         }
@@ -285,14 +335,14 @@ public final class VolumeReplicator implements AutoCloseable {
                 }
             }
         } catch (IOException | RuntimeException e) {
-            LOG.warn("cannot compact the replica of volume {}: {}", volume, Causes.text(e));
+            LOG.warn("cannot compact the replica of {}: {}", DiskReplicas.describe(volume), Causes.text(e));
         } finally {
             replication.folding.set(false);
         }
     }
 
     /** Merges all batches of a replica into its base, and returns the resulting manifest. */
-    private String merge(ReplicaEntry copy) throws IOException {
+    String merge(ReplicaEntry copy) throws IOException {
         if (copy.batches() == 0) {
             return copy.base();
         }
@@ -315,7 +365,7 @@ public final class VolumeReplicator implements AutoCloseable {
 
     private CompletionStage<ReplicaEntry> write(Writer writer, String volume, UnaryOperator<ReplicaEntry> next) {
         return catalog.change(
-                "replicating volume " + volume,
+                "replicating " + DiskReplicas.describe(volume),
                 picture ->
                         ReplicaEntry.change(picture, volume, writer.name(), new Placement(self, writer.epoch()), next));
     }

@@ -5,6 +5,7 @@ import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.device.DeviceSetup;
 import dev.stardust.vm.disk.DiskOpener;
+import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
@@ -52,6 +53,6 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
             disk.protectStart(spec.window().sizeBytes());
         }
         return opened.add(
-                files.replicated() ? disk.withOutbox(Path.of(files.delta()).getParent(), events::emit) : disk);
+                files.replicated() ? disk.withOutboxFile(Outbox.of(Path.of(files.delta())), events::emit) : disk);
     }
 }

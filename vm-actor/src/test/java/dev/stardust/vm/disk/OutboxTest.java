@@ -59,7 +59,7 @@ class OutboxTest {
             public void close() {}
         };
         try (Volume disk = DeltaVolume.open(folder.resolve("delta"), zeros, ChunkId.ZERO);
-                Outbox outbox = new Outbox(disk, folder, (name, body) -> events.add(name))) {
+                Outbox outbox = new Outbox(disk, folder.resolve(Outbox.FILE), (name, body) -> events.add(name))) {
             outbox.write(0, data.address(), BYTES);
             outbox.zero(BYTES, BYTES);
             assertFalse(Files.exists(given));

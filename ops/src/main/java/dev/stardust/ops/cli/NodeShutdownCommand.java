@@ -1,0 +1,58 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.setup.SystemService;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "shutdown",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Prepare this host for a reboot or power-off.",
+            "Moves the running VMs to other hosts if there is time and capacity, and shuts down the others. They start again with"
+                    + " the node, or after 'stardust node ready'. The system service runs this command by itself."
+        },
+        footer = "stardust node shutdown && stardust down && sudo reboot")
+final class NodeShutdownCommand extends ResultCommand<Nodes.Shutdown> {
+    @Option(
+            names = "--timeout",
+            paramLabel = "TIME",
+            defaultValue = "4m",
+            description = "Kill the VMs that still run after this time, such as 90s or 10m (default: 4m).")
+    private String timeout;
+
+    @Option(names = "--if-system-stops", description = "Do nothing unless systemd is shutting the system down.")
+    private boolean ifSystemStops;
+
+    private boolean skipped;
+
+    @Override
+    Nodes.Shutdown fetchLocally() throws IOException {
+        skipped = ifSystemStops && !SystemService.isSystemStopping();
+        return skipped ? new Nodes.Shutdown(List.of(), List.of(), List.of(), List.of()) : null;
+    }
+
+    @Override
+    Nodes.Shutdown fetch(ApiClient client) {
+        return Jobs.result(client, Nodes.SHUTDOWN, null, "seconds=" + Units.seconds("--timeout", timeout));
+    }
+
+    @Override
+    void show(PrintWriter out, Nodes.Shutdown result) {
+        list(out, "moved", result.moved());
+        list(out, "shut down", result.stopped());
+        list(out, "killed after the timeout", result.killed());
+        list(out, "will fail over", result.failingOver());
+        out.println(skipped ? "the system is not shutting down, so the VMs keep running" : "no VM runs on this host");
+    }
+
+    private static void list(PrintWriter out, String what, List<String> vms) {
+        if (!vms.isEmpty()) {
+            out.println(what + ": " + String.join(", ", vms));
+        }
+    }
+}

@@ -1,0 +1,62 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.registry.Op;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/**
+ * Names the replicas of a VM's own disks in {@link Kind#REPLICAS}: {@code @VM/ID/DISK/IMAGE}. A replica thus never applies to
+ * another VM of the same name, or to a disk of another image. Internal: not part of the supported API.
+ */
+public final class DiskReplicas {
+    /** No name of a volume starts with this. */
+    public static final String PREFIX = "@";
+
+    private static final int IMAGE_DIGITS = 16;
+
+    private DiskReplicas() {}
+
+    public static String name(ResolvedSpec vm, int disk) {
+        return prefixOf(vm.name()) + Objects.requireNonNullElse(vm.id(), "") + "/" + disk + "/"
+                + vm.disks().get(disk).origin().substring(0, IMAGE_DIGITS);
+    }
+
+    /** Returns the start of the names of a VM's replicas. */
+    public static String prefixOf(String vm) {
+        return PREFIX + vm + "/";
+    }
+
+    /** Returns the numbers of the disks that a VM replicates. */
+    public static List<Integer> disksOf(ResolvedSpec vm) {
+        return IntStream.range(0, vm.extras().replicatesDisks() ? vm.disks().size() : 0)
+                .filter(disk -> !vm.disks().get(disk).readOnly())
+                .boxed()
+                .toList();
+    }
+
+    /** Returns the replicas that a failover starts a VM from, by disk. */
+    public static Map<Integer, ReplicaEntry> of(Picture picture, VmEntry vm) {
+        Map<Integer, ReplicaEntry> replicas = new TreeMap<>();
+        for (int i = 0; i < vm.spec().disks().size(); i++) {
+            int disk = i;
+            picture.find(Kind.REPLICAS, name(vm.spec(), disk)).ifPresent(replica -> replicas.put(disk, replica));
+        }
+        return replicas;
+    }
+
+    /** Returns the operations that delete all replicas of a VM's disks. */
+    public static List<Op> deleteAll(Picture picture, String vm) {
+        return picture.namesUnder(Kind.REPLICAS, prefixOf(vm)).stream()
+                .map(Kind.REPLICAS::delete)
+                .toList();
+    }
+
+    /** Names the volume or disk of a replica, for messages. */
+    public static String describe(String replica) {
+        String[] parts = replica.substring(1).split("/", -1);
+        return replica.startsWith(PREFIX) ? "disk " + parts[2] + " of VM " + parts[0] : "volume " + replica;
+    }
+}

@@ -1,0 +1,30 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.registry.Op;
+import java.util.List;
+
+/**
+ * Marks a host that is about to reboot or power off, under the cluster state key {@code shutdowns/ID}. The host's node deletes
+ * it when it registers again, before it starts a VM. Internal: not part of the supported API.
+ *
+ * @param ownsDrain whether the host is drained only for the shutdown. Such a drain moves only running VMs, and ends with it
+ * @param stopped whether all VMs on the host have stopped, and none can start
+ */
+public record ShutdownEntry(boolean ownsDrain, boolean stopped) {
+    public static boolean hasStoppedVms(Picture picture, String host) {
+        return picture.find(Kind.SHUTDOWNS, host).filter(ShutdownEntry::stopped).isPresent();
+    }
+
+    public static boolean ownsDrain(Picture picture, String host) {
+        return picture.find(Kind.SHUTDOWNS, host)
+                .filter(ShutdownEntry::ownsDrain)
+                .isPresent();
+    }
+
+    /** Returns the operations that end a host's shutdown. */
+    public static List<Op> end(Picture picture, String host) {
+        return ownsDrain(picture, host)
+                ? List.of(Kind.SHUTDOWNS.delete(host), Kind.DRAINS.delete(host))
+                : List.of(Kind.SHUTDOWNS.delete(host));
+    }
+}
