@@ -101,6 +101,7 @@ class CopiedSettingsTest {
                             .detached(List.of("net-0"))
                             .build())
                     .dedup(true)
+                    .durability("replicated")
                     .build())
             .strict(true)
             .spread("group")
