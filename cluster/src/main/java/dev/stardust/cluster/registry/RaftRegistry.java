@@ -128,13 +128,9 @@ public final class RaftRegistry implements Registry, AutoCloseable {
             return commit(renewal);
         }
         return caller.offer(TxnCodec.encode(renewal), settings.deadlineMs(), "transaction " + renewal.requestId())
-                .thenCompose(answer -> {
-                    try {
-                        return CompletableFuture.completedStage(TxnCodec.decodeResult(answer));
-                    } catch (IOException declined) {
-                        return commit(renewal); // An older leader responds with its log index.
-                    }
-                });
+                .thenCompose(response -> RenewalBatcher.resultIn(response)
+                        .map(CompletableFuture::completedStage)
+                        .orElseGet(() -> commit(renewal)));
     }
 
     private CompletableFuture<Optional<TxnResult>> batch(Txn renewal) {

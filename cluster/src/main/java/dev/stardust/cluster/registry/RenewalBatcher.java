@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.io.IOException;
 import dev.stardust.cluster.background.Lane;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +52,15 @@ final class RenewalBatcher {
             next.result().complete(Optional.empty());
         }
         return next.result();
+    }
+
+    /** Returns the result in a leader's response. A declined renewal has none, and an older leader responds with its log index. */
+    static Optional<TxnResult> resultIn(byte[] response) {
+        try {
+            return Optional.of(TxnCodec.decodeResult(response));
+        } catch (IOException e) {
+            return Optional.empty();
+        }
     }
 
     static boolean isRenewal(Txn txn) {

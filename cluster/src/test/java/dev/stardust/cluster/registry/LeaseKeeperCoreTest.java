@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
@@ -75,5 +76,25 @@ class LeaseKeeperCoreTest {
         Effect.Send again = send(501);
         assertEquals(List.of(new Compare.Absent("removed/h")), again.txn().when());
         assertEquals(List.of(new Effect.Confirmed(1501 * MS)), core.answered(again.attempt(), true));
+    }
+
+    @Test
+    void aLongerLeaseIsRequestedAtOnceAndTheRefusalOfAnEarlierRenewalIsNoLoss() {
+        core.answered(send(0).attempt(), true);
+        Effect.Send earlier = send(250);
+        Compare current = new Compare.AtRevision("settings/lease", 5);
+        core.use(new LeaseLength(8000, List.of(current)));
+        assertEquals(List.of(), core.answered(earlier.attempt(), false));
+        Effect.Send longer = send(260);
+        assertTrue(longer.txn().when().contains(current));
+        assertEquals(List.of(new Effect.Confirmed(8260 * MS)), core.answered(longer.attempt(), true));
+    }
+
+    @Test
+    void aShorterLeaseNeverEndsBeforeTheConfirmedTime() {
+        core.answered(send(0).attempt(), true);
+        core.use(new LeaseLength(200, List.of()));
+        assertEquals(List.of(new Op.LeaseRenew("l", 900)), send(100).txn().then());
+        assertEquals(List.of(new Op.LeaseRenew("l", 200)), send(900).txn().then());
     }
 }

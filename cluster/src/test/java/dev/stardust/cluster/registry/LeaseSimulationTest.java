@@ -15,11 +15,16 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A seeded simulation of the real lease renewal and expiry logic. It includes leader changes, clock drift, processes
- * that pause for seconds, and a network that delays, loses and duplicates messages.
+ * that pause for seconds, changes of the lease's length, and a network that delays, reorders, loses and duplicates messages.
  */
 class LeaseSimulationTest {
     private static final long MS = 1_000_000;
     private static final long TTL_MS = 4_000;
+    private static final String LENGTH = "settings/lease";
+
+    /** The margin covers the clock drift of the longest lease. */
+    private static final int MAX_EXTRA_TTL_MS = 5_000;
+
     private static final long MARGIN_MS = 400;
     private static final int HOSTS = 4;
     private static final long TROUBLE_MS = 90_000;
@@ -65,6 +70,7 @@ class LeaseSimulationTest {
                 hosts.add(new Host(this, i));
             }
             electLater();
+            changeLengthLater();
             while (!queue.isEmpty() && queue.peek().atNs() < (TROUBLE_MS + QUIET_MS) * MS) {
                 Event event = queue.poll();
                 nowNs = event.atNs();
@@ -75,6 +81,23 @@ class LeaseSimulationTest {
                 assertEquals(!host.crashed, alive, name + ": host " + host.id);
             }
             assertEquals(Set.of(), lostWhileQuiet, name);
+        }
+
+        private void changeLengthLater() {
+            at(ms(15_000), () -> {
+                if (!quiet()) {
+                    long ttlMs = TTL_MS + random.nextInt(3) * MAX_EXTRA_TTL_MS / 2;
+                    Op change = new Op.Put(LENGTH, Long.toString(ttlMs));
+                    commit(new Txn("r" + requests++, List.of(), List.of(change)), (result, known) -> {});
+                    changeLengthLater();
+                }
+            });
+        }
+
+        private LeaseLength length() {
+            return new LeaseLength(
+                    state.get(LENGTH).map(entry -> Long.parseLong(entry.value())).orElse(TTL_MS),
+                    List.of(state.unchanged(LENGTH)));
         }
 
         private void electLater() {
@@ -121,6 +144,7 @@ class LeaseSimulationTest {
             if (event instanceof WatchEvent.LeaseEnded ended) {
                 Host host = hosts.get(Integer.parseInt(ended.lease().substring(1)));
                 ends++;
+                host.unnoticedEnds++;
                 assertTrue(
                         host.crashed || host.untilLocalNs - host.clock() <= 0,
                         name + ": host " + host.id + " still counted on its lease at " + nowNs / MS + " ms for "
@@ -147,6 +171,7 @@ class LeaseSimulationTest {
         private long stoppedUntilNs;
         private long untilLocalNs = Long.MIN_VALUE / 2;
         private boolean crashed;
+        private int unnoticedEnds;
 
         private Host(World world, int index) {
             this.world = world;
@@ -157,6 +182,7 @@ class LeaseSimulationTest {
             this.keeper = new LeaseKeeperCore(id, "alive/" + id, "boot", TTL_MS, () -> "r" + world.requests++);
             this.expirer = new LeaseExpirerCore(MARGIN_MS, 2_000, () -> "r" + world.requests++);
             this.dies = index == 0 && world.random.nextBoolean();
+            keeper.use(world.length());
             tickLater();
             stopLater();
         }
@@ -181,6 +207,10 @@ class LeaseSimulationTest {
             world.at(
                     (200 + world.random.nextInt(100)) * MS,
                     () -> here(() -> {
+                        // The host's view of the setting lags.
+                        if (world.random.nextInt(4) == 0) {
+                            keeper.use(world.length());
+                        }
                         run(keeper.tick(clock()));
                         OptionalLong leads = world.leader == index ? OptionalLong.of(world.term) : OptionalLong.empty();
                         for (Txn end : expirer.tick(clock(), leads, world.state.leaseViews())) {
@@ -211,6 +241,9 @@ class LeaseSimulationTest {
                             send.txn(),
                             (result, known) -> here(() -> {
                                 if (known) {
+                                    if (!result.applied()) {
+                                        keeper.use(world.length());
+                                    }
                                     run(keeper.answered(send.attempt(), result.applied()));
                                 } else {
                                     keeper.failed(send.attempt());
@@ -218,6 +251,8 @@ class LeaseSimulationTest {
                             }));
                 } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
                     untilLocalNs = confirmed.untilNs();
+                } else {
+                    assertTrue(unnoticedEnds-- > 0, world.name + ": host " + id + " gave up a lease that had not ended");
                 }
             }
         }

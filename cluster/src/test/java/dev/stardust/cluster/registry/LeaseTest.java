@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import java.util.function.Function;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -110,6 +111,26 @@ class LeaseTest {
             for (AutoCloseable each : open) {
                 each.close();
             }
+        }
+    }
+
+    @Test
+    void aLengthThatChangesDuringARenewalLosesNoLease() throws Exception {
+        FakeRegistry registry = new FakeRegistry();
+        Holder holder = new Holder();
+        Function<RegistryState, LeaseLength> length = state -> new LeaseLength(
+                state.get("length").map(entry -> Long.parseLong(entry.value())).orElse(200L),
+                List.of(state.unchanged("length")));
+        LeaseKeeper keeper = LeaseKeeper.start(registry, "h", "boot-1", length, System::nanoTime, holder);
+        try (keeper) {
+            until("it has its lease", () -> holder.until.get() != 0);
+            for (long ttlMs : List.of(600L, 100L)) {
+                synchronized (registry) {
+                    registry.beforeNextCommit(() -> registry.commit(TestPeers.put("length", Long.toString(ttlMs))));
+                }
+                until("the lease has its new length", () -> registry.now().leaseViews().get(0).ttlMs() == ttlMs);
+            }
+            assertEquals(0, holder.losses.get());
         }
     }
 }

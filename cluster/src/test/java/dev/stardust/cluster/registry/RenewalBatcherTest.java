@@ -1,0 +1,89 @@
+package dev.stardust.cluster.registry;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import java.util.concurrent.CompletableFuture;
+import java.util.Collections;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import java.nio.file.Path;
+import static dev.stardust.cluster.registry.Eventually.get;
+import static dev.stardust.cluster.registry.Eventually.until;
+
+class RenewalBatcherTest {
+    private static final int HOSTS = 200;
+    private static final long TTL_MS = 16_000;
+
+    @TempDir
+    Path dir;
+
+    private static Txn renewal(int host) {
+        return new Txn(
+                UUID.randomUUID().toString(),
+                List.of(new Compare.LeaseAlive("l" + host)),
+                List.of(new Op.LeaseRenew("l" + host, TTL_MS)));
+    }
+
+    /** One cluster serves all checks, because it takes seconds to start. */
+    @Test
+    void renewalsShareLogEntriesAndNeedALiveLeaseAndAMajority() throws Exception {
+        try (TestPeers peers = new TestPeers(dir, 10_000, 20_000)) {
+            List<RaftRegistry> all = peers.cluster(3);
+            // Host 0 has no lease.
+            List<Op> grants = IntStream.rangeClosed(1, HOSTS).<Op>mapToObj(host -> new Op.LeaseRenew("l" + host, 1)).toList();
+            get(all.get(0).commit(new Txn("grants", List.of(), grants)));
+            long firstIndex = get(all.get(0).current()).index();
+
+            List<CompletionStage<TxnResult>> results = IntStream.rangeClosed(0, HOSTS)
+                    .mapToObj(host -> all.get(host % all.size()).renew(renewal(host)))
+                    .toList();
+            for (int host = 0; host <= HOSTS; host++) {
+                assertEquals(host != 0, get(results.get(host)).applied(), "host " + host);
+            }
+            RegistryState state = get(all.get(0).current());
+            assertEquals(Collections.nCopies(HOSTS, TTL_MS), state.leaseViews().stream().map(Registry.LeaseView::ttlMs).toList());
+            assertTrue(state.index() - firstIndex < HOSTS / 2, state.index() - firstIndex + " log entries");
+
+            String leader = peers.leader();
+            RaftRegistry alone = peers.running.get(leader);
+            List.copyOf(peers.running.keySet()).stream().filter(id -> !id.equals(leader)).forEach(peers::stop);
+            CompletableFuture<TxnResult> withoutMajority = alone.renew(renewal(1)).toCompletableFuture();
+            until("the leader has stepped down", () -> alone.leaderTerm().isEmpty());
+            assertTrue(!withoutMajority.isDone() || withoutMajority.isCompletedExceptionally());
+        }
+    }
+
+    @Test
+    void aBatchInWhichALeaseExpiresAtTheLastMomentIsDeclinedAndRevivesNothing() throws Exception {
+        FakeRegistry registry = new FakeRegistry();
+        get(registry.commit(new Txn("grant", List.of(), List.of(new Op.LeaseRenew("l1", 1)))));
+        registry.beforeNextCommit(() -> registry.commit(new Txn("end", List.of(), List.of(new Op.LeaseEnd("l1", "expired")))));
+        Lane lane = Background.shared().lane("batches");
+        try {
+            assertEquals(Optional.empty(), get(new RenewalBatcher(registry, lane).add(renewal(1))));
+            assertEquals(List.of(), registry.now().leaseViews());
+        } finally {
+            lane.shutdownNow();
+        }
+    }
+
+    /** A response without a result makes the host commit the renewal itself, as it does for the expired lease above. */
+    @Test
+    void theLogIndexOfAnOlderLeaderIsNoResult() {
+        TxnResult result = new TxnResult(true, 1, 1);
+        byte[] encoded = TxnCodec.encode(result);
+        assertEquals(Optional.of(result), RenewalBatcher.resultIn(encoded));
+        assertEquals(Optional.empty(), RenewalBatcher.resultIn(new byte[0]));
+        for (long index : List.of(0L, 1L, ByteBuffer.wrap(encoded).getLong())) {
+            assertEquals(Optional.empty(), RenewalBatcher.resultIn(ByteBuffer.allocate(Long.BYTES).putLong(index).array()));
+        }
+    }
+}
