@@ -1,5 +1,12 @@
 package dev.stardust.scheduler;
 
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.HostLabels;
+import java.util.Map;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.cluster.ring.Zones;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
@@ -26,15 +33,50 @@ public final class TestCluster {
     }
 
     public TestCluster host(String name, int cpus, int memoryMib) {
+        return host(name, cpus, memoryMib, HostEntry.LEVEL);
+    }
+
+    public TestCluster host(String name, int cpus, int memoryMib, int level) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         return write(
                 Kind.HOSTS.put(
-                        name, new HostEntry(name, address, memoryMib, cpus, null, false, 2, true, HostEntry.LEVEL)),
+                        name, new HostEntry(name, address, memoryMib, cpus, null, false, 2, true, level)),
                 Kind.ALIVE.put(name, "boot"));
     }
 
     public TestCluster vm(String name, String host, int memoryMib) {
-        return write(Kind.VMS.put(name, entry(name, memoryMib)), Kind.PLACEMENTS.put(name, new Placement(host, 1)));
+        return vm(entry(name, memoryMib), host);
+    }
+
+    public TestCluster vm(VmEntry vm, String host) {
+        String name = vm.spec().name();
+        return write(Kind.VMS.put(name, vm), Kind.PLACEMENTS.put(name, new Placement(host, 1)));
+    }
+
+    public TestCluster zone(String host, String zone) {
+        return write(Kind.LABELS.put(host, new HostLabels(Map.of(Zones.LABEL, zone))));
+    }
+
+    /** Applies a transaction whose conditions must hold. */
+    public TestCluster commit(Change<?> change) {
+        RegistryState.Applied applied = state.apply(1, state.index() + 1, new Txn("t" + state.index(), change.when(), change.then()));
+        assertTrue(applied.result().applied());
+        state = applied.state();
+        return this;
+    }
+
+    /** Returns a VM of a deployment that spreads its VMs, and that fails over. */
+    public static VmEntry replica(String name, String deployment, int memoryMib) {
+        return new VmEntry(entry(name, memoryMib).spec().toBuilder().spread(deployment).build(), deployment, "", null, null)
+                .under(new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false));
+    }
+
+    public static VmEntry mounting(VmEntry vm, String volume, boolean readOnly) {
+        return vm.with(vm.spec().withVolumes(List.of(new VolumeMount(volume, "/data", readOnly, 64))));
+    }
+
+    public RegistryState state() {
+        return state;
     }
 
     public static VmEntry entry(String name, int memoryMib) {

@@ -1,13 +1,10 @@
 package dev.stardust.scheduler.pressure;
 
+import dev.stardust.scheduler.TestCluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Overcommit;
@@ -17,16 +14,9 @@ import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryUseEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
-import dev.stardust.vm.spec.Boot;
-import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
-import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -38,50 +28,17 @@ class UseReportTest {
     private static final int FULL_MIB = 512 + 3;
     private static final int ESTIMATE_MIB = 32 + 3;
 
-    private RegistryState state = RegistryState.EMPTY;
+    private final TestCluster cluster = new TestCluster();
 
     @BeforeEach
     void createCluster() {
-        addHost("a", HostEntry.LEVEL);
-        write(ClusterSetting.OVERCOMMIT.set("on"));
-        place("x");
-    }
-
-    private void addHost(String name, int level) {
-        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        write(
-                Kind.HOSTS.put(name, new HostEntry(name, address, HOST_MIB, 2, null, false, 2, true, level)),
-                Kind.ALIVE.put(name, "boot"));
-    }
-
-    private void write(Op... ops) {
-        state = state.apply(1, state.index() + 1, new Txn("t" + state.index(), List.of(), List.of(ops)))
-                .state();
+        cluster.host("a", 2, HOST_MIB, HostEntry.LEVEL);
+        cluster.write(ClusterSetting.OVERCOMMIT.set("on"));
+        cluster.vm(vm("x"), "a");
     }
 
     private static VmEntry vm(String name) {
-        return new VmEntry(
-                new ResolvedSpec(
-                        name,
-                        512,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        ""),
-                "d",
-                "",
-                null,
-                null);
-    }
-
-    private void place(String name) {
-        write(Kind.VMS.put(name, vm(name)), Kind.PLACEMENTS.put(name, new Placement("a", 1)));
+        return TestCluster.entry(name, 512);
     }
 
     private MemoryUseEntry report(VmState vmState, long usedMib, long ageMs, String shortage) {
@@ -89,8 +46,8 @@ class UseReportTest {
                 ? MemoryMeter.Sample.NONE
                 : new MemoryMeter.Sample(usedMib << 20, Map.of("x", new VmMemory(usedMib << 20, 1 << 30)));
         VmView view = new VmView("x", vmState.label(), "", 1, 0, "", 0, "", null, null);
-        MemoryUseEntry entry = UseReport.of(Picture.of(state), "a", sample, Map.of("x", view), shortage, ageMs);
-        write(Kind.MEMORY_USE.put("a", entry));
+        MemoryUseEntry entry = UseReport.of(cluster.picture(), "a", sample, Map.of("x", view), shortage, ageMs);
+        cluster.write(Kind.MEMORY_USE.put("a", entry));
         return entry;
     }
 
@@ -99,7 +56,7 @@ class UseReportTest {
     }
 
     private HostView host() {
-        return HostView.of(Picture.of(state)).get(0);
+        return HostView.of(cluster.picture()).get(0);
     }
 
     @Test
@@ -108,7 +65,7 @@ class UseReportTest {
         assertEquals(RESERVE_MIB + ESTIMATE_MIB, host().usedMib());
         settledAt(10);
         assertEquals(RESERVE_MIB + 10, host().usedMib());
-        place("y");
+        cluster.vm(vm("y"), "a");
         assertEquals(RESERVE_MIB + 10 + ESTIMATE_MIB, host().usedMib(), "before the host knows the VM");
         settledAt(10);
         assertEquals(RESERVE_MIB + 10 + ESTIMATE_MIB, host().usedMib(), "before the host has started it");
@@ -126,23 +83,23 @@ class UseReportTest {
     @Test
     void withoutTheSettingAReportBooksNothing() {
         settledAt(10);
-        write(ClusterSetting.OVERCOMMIT.set("off"));
+        cluster.write(ClusterSetting.OVERCOMMIT.set("off"));
         assertEquals(FULL_MIB, host().usedMib());
     }
 
     @Test
     void aMigrationNeedsTheMeasuredUseButTheFullSizeOnAnOlderHost() {
-        addHost("b", HostEntry.LEVEL);
-        addHost("old", HostEntry.STORAGE_LEVEL);
+        cluster.host("b", 2, HOST_MIB, HostEntry.LEVEL);
+        cluster.host("old", 2, HOST_MIB, HostEntry.STORAGE_LEVEL);
         settledAt(300);
-        assertEquals(300, Overcommit.needMib(Picture.of(state), vm("x"), "b"));
-        assertEquals(FULL_MIB, Overcommit.needMib(Picture.of(state), vm("x"), "old"));
+        assertEquals(300, Overcommit.needMib(cluster.picture(), vm("x"), "b"));
+        assertEquals(FULL_MIB, Overcommit.needMib(cluster.picture(), vm("x"), "old"));
     }
 
     @Test
     void aShortageRefusesNewVmsWithTheReason() {
         report(VmState.RUNNING, 10, 0, "the machine is full");
-        assertTrue(host().obstacle(Demand.of(Picture.of(state), vm("y"), ""))
+        assertTrue(host().obstacle(Demand.of(cluster.picture(), vm("y"), ""))
                 .orElseThrow()
                 .startsWith("is short of memory (the machine is full"));
     }
@@ -151,5 +108,15 @@ class UseReportTest {
     void smallChangesAreNotWritten() {
         assertFalse(UseReport.differs(settledAt(100), settledAt(105), HOST_MIB));
         assertTrue(UseReport.differs(settledAt(100), settledAt(80), HOST_MIB));
+    }
+
+    @Test
+    void aVmThatIsNewOrHasChangedByAQuarterIsWritten() {
+        assertTrue(UseReport.differsInVms(null, settledAt(10)));
+        assertTrue(UseReport.differsInVms(settledAt(0), settledAt(10)));
+        assertFalse(UseReport.differsInVms(settledAt(200), settledAt(250)));
+        assertTrue(UseReport.differsInVms(settledAt(200), settledAt(251)));
+        assertTrue(UseReport.differsInVms(settledAt(200), settledAt(149)));
+        assertFalse(UseReport.differsInVms(settledAt(10), settledAt(26)), "a few MiB do not matter");
     }
 }

@@ -76,6 +76,7 @@ public final class Picture {
                             Stream.of(Kind.HOSTS, Kind.VOLUMES, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS))
                     .forEach(this::all);
         }
+        index.requireValid();
         return index;
     }
 

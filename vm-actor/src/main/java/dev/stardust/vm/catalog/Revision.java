@@ -149,11 +149,9 @@ public record Revision(
     /** Returns the revisions of a deployment, by number. */
     public static NavigableMap<Integer, Revision> all(Picture picture, String deployment) {
         NavigableMap<Integer, Revision> all = new TreeMap<>();
-        picture.all(Kind.REVISIONS).forEach((name, revision) -> {
-            if (name.startsWith(deployment + "@")) {
-                all.put(Integer.parseInt(name.substring(deployment.length() + 1)), revision);
-            }
-        });
+        for (String name : picture.namesUnder(Kind.REVISIONS, deployment + "@")) {
+            all.put(Integer.parseInt(name.substring(deployment.length() + 1)), picture.all(Kind.REVISIONS).get(name));
+        }
         return all;
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -41,7 +43,8 @@ public final class VmIndex {
         CLUSTER_PORTS,
         NAT_PORTS,
         ADDRESSES,
-        MOVING
+        MOVING,
+        INVALID
     }
 
     private record Key(Table table, String name) {}
@@ -123,7 +126,28 @@ public final class VmIndex {
                 .toList();
     }
 
+    /** An invalid entry must not keep the view from following the cluster state. {@link #requireValid} reports it. */
     private static List<Row> rowsOfVm(Picture picture, String name) {
+        try {
+            return rowsOfValidVm(picture, name);
+        } catch (RuntimeException e) {
+            return List.of(new Row(Table.INVALID, "", name));
+        }
+    }
+
+    /** Fails with INTERNAL if the index lacks a VM, because its resources would count as free. */
+    void requireValid() {
+        Set<String> invalid = members(Table.INVALID, "").keySet();
+        if (!invalid.isEmpty()) {
+            String vm = invalid.iterator().next();
+            throw new ClusterException(
+                    ErrorCode.INTERNAL,
+                    "the cluster state has an incomplete entry for VM " + vm
+                            + ": remove the VM with 'stardust rm --force " + vm + "'");
+        }
+    }
+
+    private static List<Row> rowsOfValidVm(Picture picture, String name) {
         VmEntry vm = picture.vms().get(name);
         if (vm == null || vm.spec() == null) {
             return List.of();
@@ -189,7 +213,7 @@ public final class VmIndex {
 
     /** Returns the VMs whose placement on a host was written after that revision. */
     public List<String> placedAfter(String host, long revision) {
-        return members(Table.HOST_ARRIVALS, host).tailMap(padded(revision + 1)).keySet().stream()
+        return members(Table.HOST_ARRIVALS, host).tailMap(padded(revision) + Character.MAX_VALUE).keySet().stream()
                 .map(arrival -> arrival.substring(DIGITS))
                 .toList();
     }
