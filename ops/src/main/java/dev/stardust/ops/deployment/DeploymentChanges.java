@@ -1,5 +1,8 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.cluster.membership.Hosts;
+import java.time.Duration;
+import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -29,6 +32,9 @@ import java.util.function.Supplier;
 /** Scales, rolls back and removes an existing deployment, and sets its quota. */
 public record DeploymentChanges(
         Supplier<Member> node, VmService vms, DeploymentService deployments, DeploymentViews views) {
+    /** Further removals wait here, because they would time out in the scheduler's queue. */
+    private static final int MAX_OPEN_REMOVALS = 200;
+
     private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
         return node.get().catalog().current().thenApply(picture -> {
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
@@ -131,13 +137,14 @@ public record DeploymentChanges(
                                         "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
                                                 + ". Stop its VMs first, or add --force");
                             });
+                    AsyncPermits permits = new AsyncPermits(MAX_OPEN_REMOVALS);
+                    // Asynchronous, because a long run of removals that fail at once would overflow the stack.
                     return CompletableFuture.allOf(details.vms().stream()
-                            .map(vm -> vms.remove(vm.name(), force).toCompletableFuture())
+                            .map(vm -> permits.run(() -> Hosts.later(Duration.ZERO, () -> vms.remove(vm.name(), force))))
                             .toArray(CompletableFuture[]::new));
                 })
                 .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
-                    if (picture.vms().values().stream()
-                            .anyMatch(vm -> vm.deployment().equals(name))) {
+                    if (!picture.index().vmsOf(name).isEmpty()) {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,
                                 "cannot remove deployment " + name + ": it was deployed again during the removal");

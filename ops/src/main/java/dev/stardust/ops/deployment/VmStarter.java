@@ -11,7 +11,6 @@ import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.VmService;
-import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.vm.catalog.HostEntry;
@@ -112,7 +111,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
         return RestoredVms.removeReplaced(node.get(), wanted.picture(), standalone)
                 .thenCompose(removed ->
-                        leader.decide("deploying", replyTo -> Deploy.of(deployment, wanted.vms(), options, replyTo)))
+                        leader.deploy(deployment, wanted.vms(), options))
                 .thenCompose(decision -> {
                     Plan accepted = SpecResolver.describe(
                             wanted, deployment, decision.decided().changes());

@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
-/** Encodes the VMs of a deployment, or their changes, as compressed JSON. */
+/** Encodes the VMs of a deploy, their changes or its options as compressed JSON. */
 final class CompressedVmList {
     /** A limit on the decompressed size, far above the size of a cluster state transaction. */
-    private static final int MOST_BYTES = 16 << 20;
+    private static final int MOST_BYTES = 32 << 20;
 
     private CompressedVmList() {}
 
@@ -37,12 +37,16 @@ final class CompressedVmList {
         return open(packed, VmChange[].class);
     }
 
+    static DeployOptions options(byte[] packed) {
+        return open(packed, DeployOptions[].class).get(0);
+    }
+
     private static <T> List<T> open(byte[] packed, Class<T[]> type) {
         try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             byte[] json = in.readNBytes(MOST_BYTES);
             if (json.length == MOST_BYTES) {
                 throw new IllegalArgumentException(
-                        "too many VMs for one deployment: split it into several deployments");
+                        "the settings of the deployment's VMs add up to more than " + (MOST_BYTES >> 20) + " MiB: split it into several deployments");
             }
             return List.of(Json.read(new String(json, StandardCharsets.UTF_8), type));
         } catch (IOException e) {

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.registry.Change;
@@ -26,15 +28,25 @@ import org.apache.pekko.actor.typed.ActorRef;
  * @param deployment the name of the deployment; empty for a standalone VM
  * @param packedVms the desired VMs, compressed by {@link CompressedVmList}
  * @param stopped if not null, the request adds one new VM, which stays stopped with this cause
+ * @param part if not null, {@code packedVms} is one part of a request that does not fit in a message
  */
 public record Deploy(
         String deployment,
         byte[] packedVms,
         DeployOptions options,
         @JsonInclude(JsonInclude.Include.NON_NULL) StopCause stopped,
-        ActorRef<Scheduler.Decided> replyTo)
+        ActorRef<Scheduler.Decided> replyTo,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Part part)
         implements SchedulerRequest, ClusterMessage {
     private static final Duration ADD_TIMEOUT = Duration.ofMinutes(1);
+
+    /** The position of a message in its request. Internal: not part of the supported API. */
+    public record Part(String upload, int index, int count) {}
+
+    /** A request that fits in one message. */
+    public Deploy(String deployment, byte[] packedVms, DeployOptions options, StopCause stopped, ActorRef<Scheduler.Decided> replyTo) {
+        this(deployment, packedVms, options, stopped, replyTo, null);
+    }
 
     /** A request that starts its VMs. */
     public Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo) {
@@ -69,6 +81,9 @@ public record Deploy(
     public WishPlan plan(Picture picture, String id) {
         DeploymentPlan plan = DeploymentPlan.of(picture, deployment, CompressedVmList.open(packedVms), options);
         Rollout rollout = plan.rollout(id);
+        if (rollout.isBatched()) {
+            requireResponseFits(plan);
+        }
         return new WishPlan(
                 plan.changes().stream().map(VmChange::vm).collect(Collectors.toSet()),
                 plan.changes(),
@@ -77,6 +92,16 @@ public record Deploy(
                         ? new RolloutExecutor(catalog, hosts, rollout, progress).run()
                         : addStopped(catalog, hosts, plan.steps().get(0)),
                 rollout.isBatched() ? plan.batches(rollout) : List.of());
+    }
+
+    private void requireResponseFits(DeploymentPlan plan) {
+        if (replyTo != null && replyTo.path().address().hasGlobalScope()
+                && CompressedVmList.of(plan.changes()).length > DeployParts.MAX_MESSAGE_BYTES) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot deploy " + deployment + " through this node: its plan is too large for a message between nodes."
+                            + " Deploy it through the leader, which 'stardust node ls' shows, or split it into several deployments");
+        }
     }
 
     /** Removes the VM from the cluster state again if its host does not take it. */

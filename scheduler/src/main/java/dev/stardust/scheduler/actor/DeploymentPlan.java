@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.StringJoiner;
+import java.nio.charset.StandardCharsets;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -57,6 +59,12 @@ public final class DeploymentPlan {
     static final long FIRST_EPOCH = 1;
 
     private static final int ID_DIGITS = 12;
+
+    /** A refusal has a reason for each VM and host, and must fit in a message. */
+    private static final int MAX_REFUSAL_LENGTH = 20_000;
+
+    /** A value of the cluster state has at most 64 KiB. The rest is for the note of a rollback. */
+    private static final int MAX_REVISION_BYTES = 62 << 10;
 
     /**
      * The difference reported when failover is turned on or off for a VM. That change needs a different kind of worker.
@@ -149,6 +157,7 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
+        plan.requireStorableRevision();
         LossPlan.requireReserve(
                 picture,
                 deployment.isEmpty() && !wanted.isEmpty()
@@ -191,6 +200,16 @@ public final class DeploymentPlan {
     private static boolean hasPolicies(VmEntry vm) {
         return vm.rules() != null
                 || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
+    }
+
+    private void requireStorableRevision() {
+        if (revision != previous
+                && Kind.REVISIONS.write(options.revision()).getBytes(StandardCharsets.UTF_8).length > MAX_REVISION_BYTES) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot deploy " + deployment + ": the file and the options are too large for the deployment's history."
+                            + " Name fewer VMs with --fresh-disk in each deploy, or split the file");
+        }
     }
 
     /** Enforces the quota. A deployment that is already over its quota may keep its size or shrink. */
@@ -264,22 +283,31 @@ public final class DeploymentPlan {
                     .sorted(Comparator.comparing(step -> step.entry().ruled().with() != null))
                     .forEach(step -> demands.add(demand(step, holders)));
         }
-        List<Decision> decisions = Placer.place(HostView.of(picture), demands);
-        String refusals = decisions.stream()
-                .filter(Decision.Refused.class::isInstance)
-                .map(d -> ((Decision.Refused) d).message())
-                .collect(Collectors.joining("\n"));
-        if (!refusals.isEmpty()) {
-            throw new ClusterException(ErrorCode.REFUSED, refusals);
-        }
-        Map<String, String> hosts = new TreeMap<>();
-        for (Decision decision : decisions) {
-            Decision.Placed placed = (Decision.Placed) decision;
-            hosts.put(placed.demand().vm(), placed.hostId());
-        }
+        Map<String, String> hosts = hostsOf(demands);
         for (Step step : unplaced) {
             steps.add(step.before() == null ? placed(step, hosts.get(step.vm())) : step);
         }
+    }
+
+    /** Returns the host of each VM. Fails with the reasons for the first VMs that have none. */
+    private Map<String, String> hostsOf(List<Demand> demands) {
+        Placer placer = new Placer(HostView.of(picture));
+        Map<String, String> hosts = new TreeMap<>();
+        StringJoiner refusals = new StringJoiner("\n");
+        for (Demand demand : demands) {
+            Decision decision = placer.place(demand);
+            if (decision instanceof Decision.Placed placed) {
+                hosts.put(demand.vm(), placed.hostId());
+            } else if (refusals.add(((Decision.Refused) decision).message()).length() > MAX_REFUSAL_LENGTH) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        refusals.toString().substring(0, MAX_REFUSAL_LENGTH) + "...\nfurther reasons are not shown");
+            }
+        }
+        if (refusals.length() > 0) {
+            throw new ClusterException(ErrorCode.REFUSED, refusals.toString());
+        }
+        return hosts;
     }
 
     private static Step placed(Step step, String host) {

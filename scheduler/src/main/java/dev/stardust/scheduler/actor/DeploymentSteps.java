@@ -69,6 +69,7 @@ final class DeploymentSteps {
     private final List<String> notRolledBack = new ArrayList<>();
     private final Deque<String> progressLines = new ArrayDeque<>();
     private final Update update;
+    private final int total;
 
     /** The total in progress lines. Unchanged VMs get no line, so they are not counted. */
     private final long expectedHealthy;
@@ -88,6 +89,9 @@ final class DeploymentSteps {
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
         this.steps = List.copyOf(steps);
         this.update = update;
+        total = (int) steps.stream()
+                .filter(step -> step.change().kind() != VmChange.Kind.GONE)
+                .count();
         expectedHealthy = steps.stream()
                 .map(step -> step.change().kind())
                 .filter(kind -> kind == VmChange.Kind.NEW || kind == VmChange.Kind.RESTART)
@@ -314,9 +318,7 @@ final class DeploymentSteps {
 
     /** Returns the number of VMs that the deploy acts on. */
     int total() {
-        return (int) steps.stream()
-                .filter(step -> step.change().kind() != VmChange.Kind.GONE)
-                .count();
+        return total;
     }
 
     /** Returns the error code of the first failure, or null if nothing failed. */

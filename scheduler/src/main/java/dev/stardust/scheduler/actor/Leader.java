@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.List;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -50,7 +52,33 @@ public final class Leader {
      * with the reason if the request is refused.
      */
     public CompletionStage<Decision> decide(String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
-        return ELECTION.repeatUntil(Objects::nonNull, () -> ask(what, request)).thenApply(decision -> {
+        return decide(() -> ask(leader.get().orElse(""), what, request));
+    }
+
+    /** Like {@link #decide} with a {@link Deploy}, which may be larger than a message. Internal: not part of the supported API. */
+    public CompletionStage<Decision> deploy(String deployment, List<VmEntry> vms, DeployOptions options) {
+        var parts = DeployParts.split(deployment, vms, options);
+        return decide(() -> send(leader.get().orElse(""), deployment, parts));
+    }
+
+    private CompletionStage<Decision> send(
+            String host, String deployment, List<Function<ActorRef<Decided>, Scheduler.Command>> parts) {
+        return ask(host, "deploying", parts.get(0)).thenCompose(decision -> {
+            if (decision == null || parts.size() == 1) {
+                return CompletableFuture.completedStage(decision);
+            }
+            if (decision.decided().code() != null) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot deploy " + deployment + ": the leader runs an older Stardust version, which does not accept a"
+                                + " deployment of this size from another node. Upgrade the leader, or deploy through it");
+            }
+            return send(host, deployment, parts.subList(1, parts.size()));
+        });
+    }
+
+    private static CompletionStage<Decision> decide(Supplier<CompletionStage<Decision>> attempt) {
+        return ELECTION.repeatUntil(Objects::nonNull, attempt::get).thenApply(decision -> {
             if (decision == null) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
@@ -69,8 +97,7 @@ public final class Leader {
      * Retries if the leader has changed. That is safe, because a scheduler that is not the leader rejects a request
      * without acting on it.
      */
-    private CompletionStage<Decision> ask(String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
-        String host = leader.get().orElse("");
+    private CompletionStage<Decision> ask(String host, String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
         return host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request)

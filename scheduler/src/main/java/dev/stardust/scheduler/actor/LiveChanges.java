@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;
@@ -39,6 +41,9 @@ public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
+    /** Further dry runs wait, because Pekko drops the messages that overflow its queue. */
+    private static final int MAX_OPEN_DRY_RUNS = 200;
+
     /** Asks the hosts for a dry run. Fails if a living host does not respond, so that a slow host causes no restart. */
     public static CompletionStage<LiveChanges> ask(
             HostDesk hosts, Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
@@ -49,12 +54,13 @@ public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
             return CompletableFuture.completedStage(NONE);
         }
         Map<String, Map<String, String>> verdicts = new ConcurrentHashMap<>();
+        AsyncPermits permits = new AsyncPermits(MAX_OPEN_DRY_RUNS);
+        // Asynchronous, because a long run of requests that fail at once would overflow the stack.
         return CompletableFuture.allOf(DeploymentPlan.of(picture, deployment, wanted, options).steps().stream()
                         .filter(step -> isCandidate(step)
                                 && picture.living().contains(step.place().host()))
-                        .map(step -> verdict(hosts, step)
-                                .thenAccept(found -> found.ifPresent(reasons -> verdicts.put(step.vm(), reasons)))
-                                .toCompletableFuture())
+                        .map(step -> permits.run(() -> Hosts.later(Duration.ZERO, () -> verdict(hosts, step)))
+                                .thenAccept(found -> found.ifPresent(reasons -> verdicts.put(step.vm(), reasons))))
                         .toArray(CompletableFuture[]::new))
                 .thenApply(done -> new LiveChanges(verdicts));
     }

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.scheduler.placement.RebalancePlan;
@@ -25,7 +26,7 @@ import java.util.stream.Stream;
  */
 final class RebalanceSteps {
     /** A step that changes nothing this many times ends its move. The cluster is consistent after each step. */
-    private static final int MAX_TRIES = 3;
+    private static final RetryPolicy SAME_STEP = RetryPolicy.IMMEDIATE.attempts(3);
 
     private final BiFunction<Attempt, String, CompletionStage<?>> migrate;
     private final Function<OfflineMove, CompletionStage<?>> copy;
@@ -36,7 +37,7 @@ final class RebalanceSteps {
         private final RebalancePlan.Step move;
         private final List<String> vms;
         private String lastStep = "";
-        private int tries;
+        private int failures;
         private CompletableFuture<?> request = CompletableFuture.completedFuture(null);
 
         Group(RebalancePlan.Step move, List<String> vms) {
@@ -98,9 +99,9 @@ final class RebalanceSteps {
         String why = "to rebalance the cluster: " + group.move.why();
         Optional<OfflineMove> offline = plan.offlineStep(picture, group.move.to(), why);
         String step = offline.isPresent() + plan.next();
-        group.tries = step.equals(group.lastStep) ? group.tries + 1 : 1;
+        group.failures = step.equals(group.lastStep) ? group.failures + 1 : 0;
         group.lastStep = step;
-        if (group.tries > MAX_TRIES || plan.live().isEmpty()) {
+        if (!SAME_STEP.allows(group.failures) || plan.live().isEmpty()) {
             return false;
         }
         Attempt attempt = new Attempt(

@@ -1,5 +1,9 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.Collection;
+import java.util.stream.Stream;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.NetworkRequest;
 import dev.stardust.vm.catalog.NetworkMember;
@@ -40,8 +44,12 @@ final class ReplicaDrain {
     /** Draining the only VM of a service would only make its outage longer. */
     static boolean hasSubstitute(NetworkMember member, Picture picture) {
         ClusterInterface own = member.settings();
+        // The VM's own replicas come first, so that a large update does not search all members for each VM.
+        List<String> replicas = picture.namesUnder(Kind.ADDRESSES, member.vm().replaceFirst("[0-9]+$", ""));
         return member.service() == NetworkMember.Service.IN
-                && NetworkMember.all(picture).stream()
+                && Stream.of(replicas, picture.all(Kind.ADDRESSES).keySet())
+                        .flatMap(Collection::stream)
+                        .flatMap(vm -> NetworkMember.find(picture, vm).stream())
                         .filter(other ->
                                 !other.vm().equals(member.vm()) && other.service() != NetworkMember.Service.OUT)
                         .map(NetworkMember::settings)

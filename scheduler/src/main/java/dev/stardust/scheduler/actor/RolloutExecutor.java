@@ -1,5 +1,9 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.concurrent.atomic.AtomicInteger;
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -54,6 +58,15 @@ final class RolloutExecutor {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(20);
     private static final RetryPolicy WATCH = RetryPolicy.everyMs(300);
 
+    /** Further requests wait, because Pekko drops the messages that overflow its queue, and commits would time out. */
+    private static final int MAX_OPEN_REQUESTS = 500;
+
+    private final AsyncPermits permits = new AsyncPermits(MAX_OPEN_REQUESTS);
+    private final Lane lane = Background.shared().lane("deploy");
+
+    /** The number of VMs whose health is being polled. */
+    private final AtomicInteger watched = new AtomicInteger();
+
     private final Catalog catalog;
     private final HostDesk hosts;
     private final Rollout rollout;
@@ -107,9 +120,24 @@ final class RolloutExecutor {
         return completion;
     }
 
-    private static <T> CompletionStage<Void> each(Stream<T> steps, Function<T, CompletionStage<Void>> work) {
+    private <T> CompletionStage<Void> each(Stream<T> steps, Function<T, CompletionStage<Void>> work) {
         return CompletableFuture.allOf(
-                steps.map(step -> work.apply(step).toCompletableFuture()).toArray(CompletableFuture[]::new));
+                steps.map(step -> limited(() -> work.apply(step)).toCompletableFuture()).toArray(CompletableFuture[]::new));
+    }
+
+    /** Runs a request once few enough are open, unless the rollout has ended on this node by then. Calls must not nest. */
+    private <T> CompletionStage<T> limited(Supplier<CompletionStage<T>> request) {
+        if (rollout.steps().size() <= MAX_OPEN_REQUESTS) {
+            return request.get();
+        }
+        // Asynchronous, because a long run of requests that complete at once would overflow the stack.
+        return permits.run(() -> CompletableFuture.completedStage(null).thenComposeAsync(turn -> {
+            writer.requireOwnership(catalog.now());
+            if (completion.isDone()) {
+                throw new HandedOver(null);
+            }
+            return request.get();
+        }, lane::execute));
     }
 
     /**
@@ -152,7 +180,7 @@ final class RolloutExecutor {
         }
         for (HostRequest order : orders) {
             // Asynchronous, because a long run of already completed steps would overflow the stack.
-            executeAndAwaitHealth(order).whenCompleteAsync((reply, failure) -> answered(order, reply, failure));
+            executeAndAwaitHealth(order).whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane::execute);
         }
     }
 
@@ -197,27 +225,27 @@ final class RolloutExecutor {
         Step step = order.step();
         if (rollout.update() == null
                 || (order.verb() != DeploymentSteps.Verb.START && order.verb() != DeploymentSteps.Verb.RUN_AS)) {
-            return execute(order);
+            return limited(() -> execute(order));
         }
         if (rollout.wasHealthy(step)) {
             return done(step);
         }
-        return fetchStatus(step).thenCompose(before -> execute(order)
-                .thenCompose(reply -> fetchStatus(step).thenCompose(after -> {
+        record Outcome(Optional<VmView> before, VmReply reply, Optional<VmView> after) {}
+        return limited(() -> fetchStatus(step).thenCompose(before -> execute(order)
+                .thenCompose(reply -> fetchStatus(step).thenApply(after -> new Outcome(before, reply, after)))))
+                .thenCompose(outcome -> {
                     boolean untouched = step.change().kind() == VmChange.Kind.SAME
-                            && before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
-                    return !reply.ok() || untouched
-                            ? CompletableFuture.completedStage(reply)
-                            : healthy(
-                                    step,
-                                    step.change().live()
-                                            ? before.map(VmView::restarts).orElse(0)
-                                            : 0);
-                })));
+                            && outcome.before().map(VmView::sinceMs).equals(outcome.after().map(VmView::sinceMs));
+                    return !outcome.reply().ok() || untouched
+                            ? CompletableFuture.completedStage(outcome.reply())
+                            : healthy(step, step.change().live() ? outcome.before().map(VmView::restarts).orElse(0) : 0);
+                });
     }
 
     private CompletionStage<VmReply> healthy(Step step, int earlierRestarts) {
+        watched.incrementAndGet();
         return watch(step, new HealthGate(rollout.update(), step.entry().spec(), nowMs(), earlierRestarts))
+                .whenComplete((reply, failure) -> watched.decrementAndGet())
                 .thenCompose(reply -> reply.ok()
                         ? writer.write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
                                 .thenApply(done -> reply)
@@ -228,7 +256,12 @@ final class RolloutExecutor {
         writer.requireOwnership(catalog.now());
         return fetchStatus(step).thenCompose(view -> gate.observe(view.orElse(null), nowMs())
                 .map(CompletableFuture::completedStage)
-                .orElseGet(() -> Hosts.later(WATCH.delay(), () -> watch(step, gate))));
+                .orElseGet(() -> Hosts.later(pollDelay(), () -> watch(step, gate))));
+    }
+
+    /** Keeps the polls of all VMs at about a thousand a second. */
+    private Duration pollDelay() {
+        return Duration.ofMillis(Math.max(WATCH.delay().toMillis(), watched.get()));
     }
 
     private CompletionStage<Optional<VmView>> fetchStatus(Step step) {

@@ -34,7 +34,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -91,6 +90,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
 
         private static final Decided ELSEWHERE = new Decided(null, "this node is not the leader", true, "", List.of());
+        private static final Decided RECEIVED = new Decided(null, "", false, "", List.of());
 
         public Decided {
             changes = List.copyOf(changes);
@@ -174,6 +174,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** The last cluster state in which no VM needed a failover. */
     private Picture watched;
 
+    private final DeployParts deployParts = new DeployParts();
     private final Deque<SchedulerRequest> queue = new ArrayDeque<>();
     private final Map<String, Progress> known = new LinkedHashMap<>();
 
@@ -249,6 +250,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
+                .onMessage(Deploy.class, deploy -> deploy.part() != null, this::onPart)
                 .onMessage(SchedulerRequest.class, this::onRequest)
                 .onMessage(Planned.class, this::onPlanned)
                 .onMessage(ProgressUpdate.class, this::onProgressUpdate)
@@ -262,6 +264,15 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Ended.class, this::onEnded)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
+    }
+
+    private Behavior<Command> onPart(Deploy part) {
+        if (!deployParts.add(part)) {
+            part.replyTo().tell(Decided.ELSEWHERE);
+            return this;
+        }
+        deployParts.completedBy(part).ifPresentOrElse(this::onRequest, () -> part.replyTo().tell(Decided.RECEIVED));
+        return this;
     }
 
     private Behavior<Command> onRequest(SchedulerRequest request) {
@@ -285,7 +296,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
-        Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+        List<Set<String>> taken = List.copyOf(busy.values());
         AtomicLong plannedIn = new AtomicLong();
         return catalog.change("planning a request", picture -> {
                     OptionalLong term = catalog.leaderTerm();
@@ -307,7 +318,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                                 + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
                             });
                     plan.vms().stream()
-                            .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
+                            .filter(vm -> taken.stream().anyMatch(locked -> locked.contains(vm)) || isRollingOut(picture, vm))
                             .findFirst()
                             .ifPresent(vm -> {
                                 throw new ClusterException(
@@ -394,6 +405,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private Behavior<Command> onHousekeeping(Housekeeping m) {
+        deployParts.dropAbandoned();
         if (catalog.leaderTerm().isPresent()) {
             snapshots.tick();
         }

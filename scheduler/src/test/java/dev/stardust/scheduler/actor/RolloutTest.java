@@ -257,7 +257,8 @@ final class RolloutTest {
     }
 
     @Test
-    void aDeploymentThatFillsATransactionStillScales() throws Exception {
+    void aDeploymentThatFillsATransactionStillScalesWhileAnOlderNodeRuns() throws Exception {
+        addHost("a", HostEntry.RESILIENCE_LEVEL - 1);
         String labels = IntStream.range(0, 60)
                 .mapToObj(i -> "l" + i + ": " + "x".repeat(240))
                 .collect(Collectors.joining(", "));

@@ -1,0 +1,294 @@
+package dev.stardust.scheduler.actor;
+
+import org.apache.pekko.actor.typed.ActorRef;
+import org.junit.jupiter.api.AfterEach;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.BeforeEach;
+import java.util.function.BooleanSupplier;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ClusterSetting;
+import java.util.stream.Collectors;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.cluster.membership.Hosts;
+import java.util.stream.IntStream;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.cluster.registry.MemoryLeader;
+import dev.stardust.vm.catalog.NetworkMember;
+import java.util.Optional;
+import dev.stardust.vm.catalog.Picture;
+import java.util.function.Predicate;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RolloutEntry;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import dev.stardust.scheduler.TestCluster;
+import java.util.UUID;
+import dev.stardust.vm.spec.Update;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+/** Deploys that fit neither in a transaction nor in a message, through the real scheduler on fake hosts. */
+class LargeDeployTest {
+    private static final int FRAME_BYTES = 256 << 10;
+    private static final int GROUPS = 10;
+    private static final String ROLLING = "update: {maxUnavailable: 100, healthyS: 0}";
+    private static final int BAD_MIB = 48;
+    private static final long DEADLINE_S = 600;
+
+    private final FakeHosts fake = new FakeHosts();
+    private final List<String> hostIds = IntStream.range(0, 100)
+            .mapToObj(i -> UUID.nameUUIDFromBytes(new byte[] {(byte) i}).toString())
+            .toList();
+
+    /** The memory of each VM that the hosts run. */
+    private final Map<String, Integer> running = new ConcurrentHashMap<>();
+
+    private final AtomicInteger restarts = new AtomicInteger();
+    private final AtomicInteger largestMessageBytes = new AtomicInteger();
+    private int count;
+    private long term;
+    private MemoryLeader store;
+    private Catalog catalog;
+    private Leader client;
+    private volatile ActorRef<Scheduler.Command> scheduler;
+
+    @BeforeEach
+    void createCluster() {
+        TestCluster cluster = new TestCluster().write(ClusterSetting.REBALANCE.set("off"));
+        hostIds.forEach(id -> cluster.host(id, 2, 16_384));
+        elect(cluster.state(), state -> false);
+    }
+
+    @AfterEach
+    void stop() {
+        fake.close();
+    }
+
+    private void elect(RegistryState state, Predicate<RegistryState> dies) {
+        MemoryLeader next = new MemoryLeader(state, ++term);
+        next.dieWhen(dies);
+        store = next;
+        catalog = Catalog.of(next);
+        Hosts hosts = fake.connect(hostIds, message -> receive(message, next.leaderTerm().isPresent()));
+        scheduler = fake.spawn(Scheduler.create(catalog, hosts));
+        client = new Leader(() -> Optional.of(hostIds.get(0)), hosts);
+    }
+
+    /** Waits until the leader has died, and starts the next one. */
+    private void electNext(Predicate<RegistryState> dies) throws InterruptedException {
+        until("the leader dies", () -> store.leaderTerm().isEmpty());
+        fake.stop(scheduler);
+        elect(store.now(), dies);
+    }
+
+    private void receive(Object message, boolean fromLeader) {
+        if (message instanceof Scheduler.Command command) {
+            if (command instanceof Deploy deploy) {
+                largestMessageBytes.accumulateAndGet(deploy.packedVms().length + Json.write(deploy.options()).length(), Math::max);
+            }
+            scheduler.tell(command);
+        } else if (message instanceof HostActor.Describe describe) {
+            List<VmView> views = Stream.of(describe.vm()).filter(running::containsKey).map(FakeHosts::running).toList();
+            describe.replyTo().tell(new HostActor.HostReport("", views, false));
+        } else if (message instanceof HostActor.StartVm start) {
+            start.replyTo().tell(run(start.spec(), fromLeader));
+        } else if (message instanceof HostActor.RunAs change) {
+            change.replyTo().tell(running.containsKey(change.vm())
+                    ? run(change.spec(), fromLeader)
+                    : VmReply.failed(change.vm(), ErrorCode.NOT_FOUND, "no such VM"));
+        } else if (message instanceof HostActor.Act act) {
+            if (fromLeader) {
+                running.remove(act.vm());
+            }
+            act.replyTo().tell(VmReply.done(act.vm()));
+        }
+    }
+
+    private VmReply run(ResolvedSpec spec, boolean fromLeader) {
+        if (!fromLeader || (spec.memoryMib() == BAD_MIB && spec.name().equals("g2-1"))) {
+            return new VmReply(spec.name(), ErrorCode.REFUSED, "it does not boot", null, ErrorCode.REFUSED);
+        }
+        Integer before = running.put(spec.name(), spec.memoryMib());
+        if (before != null && before != spec.memoryMib()) {
+            restarts.incrementAndGet();
+        }
+        return VmReply.done(spec.name());
+    }
+
+    private static void until(String what, BooleanSupplier condition) throws InterruptedException {
+        Retry retry = RetryPolicy.everyMs(20).withinSeconds(DEADLINE_S).start();
+        while (!condition.getAsBoolean()) {
+            assertTrue(retry.failed(), what);
+            Thread.sleep(20);
+        }
+    }
+
+    private CompletableFuture<Leader.Decision> deploy(String update, int memoryMib) {
+        String text = "name: d\nnetwork: n\n" + update + "\nvms:\n"
+                + IntStream.range(0, GROUPS)
+                        .mapToObj(i -> "- {name: g" + i + ", count: " + count / GROUPS + ", memory: " + memoryMib + "MiB}\n")
+                        .collect(Collectors.joining());
+        DeploymentSpec file = DeploymentSpec.parse("d.yaml", text, Map.of());
+        List<VmEntry> vms = file.vms().stream()
+                .map(vm -> VmEntry.of(vm, ResolvedSpec.of(vm, Picture.EMPTY, null), "d", ""))
+                .toList();
+        Revision revision = Revision.of("d.yaml", text, Map.of(), "deploy", true, Set.of());
+        restarts.set(0);
+        return client.deploy("d", vms, new DeployOptions(true, Set.of(), false, file.update(), revision, null, Set.of()))
+                .toCompletableFuture();
+    }
+
+    /** Submits a deploy during which the leader dies. */
+    private void deployUntil(Predicate<RegistryState> dies, String update, int memoryMib) {
+        store.dieWhen(dies);
+        deploy(update, memoryMib).exceptionally(leaderDied -> null).join();
+    }
+
+    private void awaitNoRollout() throws InterruptedException {
+        until("the rollout and its steps are deleted", () -> {
+            Picture now = catalog.now();
+            return now.all(Kind.ROLLOUTS).isEmpty() && now.all(Kind.ROLLOUT_STEPS).isEmpty();
+        });
+    }
+
+    private void assertAllRun(int memoryMib, int revision) throws InterruptedException {
+        awaitNoRollout();
+        Picture now = catalog.now();
+        DeploymentStatus status = DeploymentStatus.of(now, "d");
+        assertEquals(revision, status.revision());
+        assertEquals(Map.of(memoryMib, (long) count), running.values().stream().collect(Collectors.groupingBy(mib -> mib, Collectors.counting())));
+        assertEquals(
+                Map.of(List.of(memoryMib, revision, true), (long) count),
+                now.vms().values().stream().collect(Collectors.groupingBy(
+                        vm -> Arrays.<Object>asList(vm.spec().memoryMib(), status.revisionOf(now, vm), status.isUpToDate(vm)), Collectors.counting())));
+        assertEquals(count, NetworkMember.all(now).size());
+    }
+
+    private Optional<RolloutEntry> rollout() {
+        return catalog.now().find(Kind.ROLLOUTS, "d");
+    }
+
+    private void createWhileLeadersDie() throws InterruptedException {
+        deployUntil(state -> state.get(Kind.ROLLOUT_STEPS.key("d/g0-1")).isPresent(), "", 32);
+        electNext(state -> false);
+        awaitNoRollout();
+        assertEquals(Map.of(), catalog.now().vms());
+
+        deployUntil(state -> rollout().isPresent(), "", 32);
+        assertEquals(Map.of(), catalog.now().vms());
+        electNext(state -> state.get(Kind.VMS.key("g0-1")).isPresent());
+        until("the first VMs are written", () -> store.leaderTerm().isEmpty());
+        assertTrue(catalog.now().vms().size() < count);
+        assertThrows(ClusterException.class, () -> LargeRollout.requireAllWritten(catalog.now()));
+        electNext(state -> false);
+        assertAllRun(32, 1);
+    }
+
+    private void rollBackWhileLeadersDie(int memoryMib, int revision) throws InterruptedException {
+        deployUntil(state -> restarts.get() > count / 20, ROLLING, BAD_MIB);
+        electNext(state -> rollout().map(RolloutEntry::failure).isPresent() && running.get("g0-1") == memoryMib);
+        electNext(state -> false);
+        assertAllRun(memoryMib, revision);
+        String note = Revision.all(catalog.now(), "d").get(revision).note();
+        assertTrue(note.contains("rolled back to " + (revision - 1) + ": g2-1"), note);
+    }
+
+    @Test
+    void newLeadersResumeTheCreationAndTheRollbackOfALargeDeployment() throws Exception {
+        count = 2_100;
+        createWhileLeadersDie();
+        rollBackWhileLeadersDie(32, 2);
+    }
+
+    @Test
+    @Tag("soak")
+    void newLeadersResumeEveryChangeOfTheLargestDeployment() throws Exception {
+        count = DeploymentSpec.MAX_VMS;
+        createWhileLeadersDie();
+
+        deployUntil(state -> catalog.now().vms().get("g0-1").spec().memoryMib() == 40, "", 40);
+        electNext(state -> restarts.get() > count / 2);
+        electNext(state -> false);
+        assertAllRun(40, 2);
+
+        deployUntil(state -> restarts.get() > count / 2, ROLLING, 64);
+        electNext(state -> false);
+        assertAllRun(64, 3);
+
+        rollBackWhileLeadersDie(64, 4);
+
+        Leader.Decision again = deploy(ROLLING, 64).join();
+        assertEquals(count, again.decided().changes().size());
+        assertTrue(CompressedVmList.of(again.decided().changes()).length < DeployParts.MAX_MESSAGE_BYTES);
+        client.follow(again, progress -> {}).toCompletableFuture().join();
+        assertEquals(0, restarts.get());
+        assertTrue(largestMessageBytes.get() < FRAME_BYTES, largestMessageBytes + " bytes");
+
+        awaitNoRollout();
+        for (String vm : catalog.now().vms().keySet()) {
+            client.decide("removing", replyTo -> new Remove(vm, true, replyTo)).toCompletableFuture().join();
+        }
+        assertEquals(Map.of(), running);
+        assertEquals(Map.of(), catalog.now().vms());
+    }
+
+    @Test
+    void theLargestDeployAndItsRefusalsFitInMessages() {
+        count = DeploymentSpec.MAX_VMS;
+        String refusal = Causes.text(assertThrows(CompletionException.class, () -> deploy("", 10_000).join()));
+        assertTrue(refusal.startsWith("cannot place g0-101: ") && refusal.length() < FRAME_BYTES / 4, refusal.substring(0, 40));
+        assertTrue(largestMessageBytes.get() < FRAME_BYTES, largestMessageBytes + " bytes");
+    }
+
+    @Test
+    void optionsThatDoNotFitInTheHistoryAreRefusedBeforeAnythingIsStored() {
+        List<VmEntry> vms = IntStream.range(0, 1_100).mapToObj(i -> TestCluster.entry("v".repeat(58) + i, 8)).toList();
+        Set<String> names = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
+        Revision revision = Revision.of("d.yaml", "", Map.of(), "deploy", true, names);
+        DeployOptions options = new DeployOptions(true, names, false, null, revision, null, Set.of());
+        String refusal = assertThrows(ClusterException.class, () -> DeploymentPlan.of(catalog.now(), "d", vms, options)).getMessage();
+        assertTrue(refusal.contains("Name fewer VMs with --fresh-disk"), refusal);
+    }
+
+    @Test
+    void thePartsOfADeployRestoreItsOptionsAndNeedTheirPredecessors() {
+        Set<String> live = IntStream.range(0, 5_000).mapToObj(i -> "v".repeat(50) + i).collect(Collectors.toSet());
+        Revision revision = Revision.of("d.yaml", "text", Map.of("v", 2), "deploy", true, Set.of());
+        DeployOptions options = new DeployOptions(
+                true, Set.of("v"), false, new Update(2, 0, 9, true, false), revision, "plan", Set.of("v"), List.of(new DiskResize("a", 1, "b", 2, "c")), live);
+        List<VmEntry> vms = List.of(TestCluster.entry("v", 8));
+        List<Deploy> parts = DeployParts.split("d", vms, options).stream().map(part -> fake.overTheWire(part.apply(null))).toList();
+
+        DeployParts leader = new DeployParts();
+        assertFalse(leader.add(parts.get(1)));
+        assertTrue(leader.add(parts.get(0)));
+        assertEquals(Optional.empty(), leader.completedBy(parts.get(0)));
+        assertTrue(leader.add(parts.get(1)));
+        Deploy whole = leader.completedBy(parts.get(1)).orElseThrow();
+        assertEquals(vms, CompressedVmList.open(whole.packedVms()));
+        assertEquals(Json.write(options), Json.write(whole.options()));
+        assertThrows(IllegalArgumentException.class, () -> parts.get(0).plan(catalog.now()), "an older leader refuses a part");
+    }
+}
