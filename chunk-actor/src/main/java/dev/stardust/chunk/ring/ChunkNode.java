@@ -338,7 +338,7 @@ public final class ChunkNode implements AutoCloseable {
         return bytes;
     }
 
-    /** Records that this host has a new chunk whose owners may lack it. */
+    /** Records that this host has a new chunk whose owners may lack it. Call it after the put, so that a pass finds it. */
     void noteMisplaced() {
         misplaced.set(true);
     }

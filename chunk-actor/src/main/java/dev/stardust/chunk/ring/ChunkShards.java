@@ -235,9 +235,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onArrived(Arrived message) {
         PutChunks request = message.request();
-        if (message.chunks().stream().anyMatch(chunk -> !owned.containsKey(ChunkNode.shardOf(chunk.id())))) {
-            node.noteMisplaced();
-        }
+        boolean misplaced = message.chunks().stream().anyMatch(chunk -> !owned.containsKey(ChunkNode.shardOf(chunk.id())));
         toShards(
                 new Task<>(
                         request,
@@ -247,7 +245,12 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                         StoredChunk::id,
                         (key, chunks) -> new ChunkShard.Write(key, request.epoch(), chunks, answers)),
                 written -> CompletableFuture.runAsync(this::sync, node.blocking())
-                        .thenRun(() -> reply(request, new ChunksStored(request.requestId())))
+                        .thenRun(() -> {
+                            if (misplaced) {
+                                node.noteMisplaced();
+                            }
+                            reply(request, new ChunksStored(request.requestId()));
+                        })
                         .exceptionally(failure -> fail(request, failure)));
         return this;
     }

@@ -96,12 +96,12 @@ public final class CopyPass {
      */
     public List<ChunkId> verifiedSurplus(List<ChunkId> ids) throws IOException {
         Map<Integer, Boolean> foreign = new HashMap<>();
-        List<ChunkId> surplus = ids.stream()
+        List<ChunkId> surplus = present(ids.stream()
                 .filter(id -> foreign.computeIfAbsent(
                         ChunkNode.shardOf(id),
                         shard -> !ring.owns(node.host(), shard)
                                 && !holders.of(shard).contains(node.host())))
-                .toList();
+                .toList());
         for (Map.Entry<String, List<ChunkId>> due : byHost(surplus).entrySet()) {
             for (List<ChunkId> batch : Batches.of(due.getValue())) {
                 try {
@@ -113,7 +113,18 @@ public final class CopyPass {
                 new Pace(bytesPerSecond).took(node.storedBytes(batch));
             }
         }
-        return surplus;
+        // An offer leaves out the chunks that turn out to be damaged here, so no host has confirmed those.
+        return present(surplus);
+    }
+
+    private List<ChunkId> present(List<ChunkId> ids) throws IOException {
+        List<ChunkId> here = new ArrayList<>();
+        for (ChunkId id : new LinkedHashSet<>(ids)) {
+            if (node.store().locate(id).isPresent()) {
+                here.add(id);
+            }
+        }
+        return here;
     }
 
     /** Returns the hosts that hold the replicas after a successful pass. */
@@ -139,12 +150,7 @@ public final class CopyPass {
     private long offer(String host, List<ChunkId> batch, boolean verify) throws IOException {
         AtomicLong sent = new AtomicLong();
         return OFFERS.call(CompletionException.class::isInstance, () -> {
-            List<ChunkId> here = new ArrayList<>();
-            for (ChunkId id : new LinkedHashSet<>(batch)) {
-                if (node.store().locate(id).isPresent()) {
-                    here.add(id);
-                }
-            }
+            List<ChunkId> here = present(batch);
             if (!here.isEmpty()) {
                 node.client()
                         .offer(

@@ -107,9 +107,6 @@ final class RingSink implements ChunkSink {
         while (hosts.size() > LEAST_COPIES && !node.peers().alive(hosts.get(hosts.size() - 1))) {
             hosts.remove(hosts.size() - 1);
         }
-        if (hosts.contains(node.host()) && !hosts.containsAll(ring.owners(shard))) {
-            node.noteMisplaced();
-        }
         return hosts;
     }
 
@@ -118,6 +115,9 @@ final class RingSink implements ChunkSink {
         Item item = new Item(chunk);
         item.copies = hosts.size();
         int added = mine ? node.store().put(item.chunk) : 0;
+        if (mine && !hosts.containsAll(node.currentRing().owners(ChunkNode.shardOf(chunk.id())))) {
+            node.noteMisplaced();
+        }
         int length = item.chunk.bytes().remaining();
         flushUntil(() -> waitingBytes == 0 || waitingBytes + length <= MAX_WAITING_BYTES);
         List<Batch> full = new ArrayList<>();

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.ring;
 
+import java.util.stream.Collectors;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -296,6 +297,97 @@ class ChunkRingTest {
         damage(b, id, true);
         assertEquals(1, fetch(a, List.of(id)).fetched());
         assertArrayEquals(raw, a.store.get(id).orElseThrow());
+    }
+
+    @Test
+    void aWriteOfThreeCopiesSucceedsWithTwoWhileAHostIsDown() throws IOException {
+        start(PATIENT_MS);
+        setRing(new RingSnapshot(1, 3, RING.members()));
+        byte[] early = chunkOwnedBy("host-b", "host-c");
+        importInto(a, Map.of(Blake3.hash(early), early));
+        assertEquals(List.of("host-a", "host-b", "host-c"), holders(Blake3.hash(early)));
+        assertFalse(a.node.takeMisplaced());
+
+        a.dead.add("host-b");
+        byte[] late = chunkOwnedBy("host-b", "host-a");
+        importInto(a, Map.of(Blake3.hash(late), late));
+        assertEquals(List.of("host-a", "host-c"), holders(Blake3.hash(late)));
+        assertTrue(a.node.takeMisplaced());
+
+        a.dead.clear();
+        new CopyPass(a.node, a.node.currentRing(), RING.members().keySet(), 0).run(Progress.NONE);
+        assertTrue(b.store.has(Blake3.hash(late)));
+    }
+
+    @Test
+    @Tag("soak")
+    void aWriteOfThreeCopiesSucceedsWithTwoBeforeAHostIsKnownToBeDown() throws IOException {
+        start(IMPATIENT_MS);
+        setRing(new RingSnapshot(1, 3, RING.members()));
+        b.stop();
+        byte[] raw = chunkOwnedBy("host-b", "host-a");
+        importInto(a, Map.of(Blake3.hash(raw), raw));
+        assertEquals(List.of("host-a", "host-c"), holders(Blake3.hash(raw)));
+        assertTrue(a.node.takeMisplaced());
+    }
+
+    @Test
+    void theSubstituteOfAnOwnerIsInAnotherZoneThanTheOtherCopy() throws IOException {
+        Map<String, HostAddress> addresses = new ConcurrentHashMap<>();
+        a = new TestHost("host-a", folder, addresses, PATIENT_MS);
+        hosts = List.of(a);
+        Map<String, String> zones = Map.of("host-a", "x", "host-b", "x", "host-c", "y", "host-d", "z");
+        HashRing ring = HashRing.of(RING.with("host-d", 1).storing(2, zones));
+        for (String down : List.of("host-b", "host-c", "host-d")) {
+            a.dead.clear();
+            a.dead.add(down);
+            Holders holders = new Holders(
+                    ring, zones.keySet().stream().filter(host -> !host.equals(down)).collect(Collectors.toSet()));
+            for (int shard = 0; shard < HashRing.SHARDS; shard++) {
+                List<String> written = a.node.writeOrder(ring, shard).subList(0, 2);
+                assertEquals(2, written.stream().map(zones::get).distinct().count(), written::toString);
+                assertEquals(holders.of(shard), written);
+                assertTrue(ring.owners(shard).stream().allMatch(host -> host.equals(down) || written.contains(host)));
+            }
+        }
+    }
+
+    @Test
+    void aCopyIsSurplusOnlyWhenAllOwnersHaveIntactOnes() throws IOException {
+        start(PATIENT_MS);
+        setRing(RING);
+        byte[] raw = chunkOwnedBy("host-b", "host-c");
+        byte[] owned = chunkOwnedBy("host-a", "host-c");
+        ChunkId id = Blake3.hash(raw);
+        importInto(a, Map.of(id, raw, Blake3.hash(owned), owned));
+        fetch(a, List.of(id));
+        List<ChunkId> both = List.of(id, Blake3.hash(owned));
+        assertEquals(
+                List.of(), new CopyPass(a.node, HashRing.of(RING), Set.of("host-a", "host-b"), 0).verifiedSurplus(both));
+
+        CopyPass pass = new CopyPass(a.node, HashRing.of(RING), RING.members().keySet(), 0);
+        damage(b, id, false);
+        damage(c, id, true);
+        assertEquals(List.of(id), pass.verifiedSurplus(both));
+        assertHolds(b.store, Map.of(id, raw));
+        assertHolds(c.store, Map.of(id, raw));
+    }
+
+    @Test
+    @Tag("soak")
+    void aDamagedSurplusCopyIsNotReportedAsVerified() throws IOException {
+        start(IMPATIENT_MS);
+        setRing(RING);
+        byte[] raw = chunkOwnedBy("host-b", "host-c");
+        ChunkId id = Blake3.hash(raw);
+        importInto(a, Map.of(id, raw));
+        fetch(a, List.of(id));
+        CopyPass pass = new CopyPass(a.node, HashRing.of(RING), RING.members().keySet(), 0);
+        damage(a, id, false);
+        damage(b, id, false);
+        assertEquals(List.of(), pass.verifiedSurplus(List.of(id)));
+        assertEquals(Set.of(), b.node.recover(List.of(id)));
+        assertHolds(b.store, Map.of(id, raw));
     }
 
     /** Changes a stored byte; with good checksums the store itself does not notice. */

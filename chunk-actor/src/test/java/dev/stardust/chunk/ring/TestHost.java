@@ -1,5 +1,7 @@
 package dev.stardust.chunk.ring;
 
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
 import com.typesafe.config.ConfigFactory;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.membership.HostAddress;
@@ -34,6 +36,10 @@ final class TestHost implements AutoCloseable {
     final ChunkStore store;
     final RingView ring = new RingView();
     final ChunkNode node;
+
+    /** The hosts that this host considers dead. */
+    final Set<String> dead = ConcurrentHashMap.newKeySet();
+
     private final AeronDriver driver;
     private final StreamTransport transport;
     private final ActorSystem<Void> system;
@@ -61,7 +67,7 @@ final class TestHost implements AutoCloseable {
 
             @Override
             public boolean alive(String host) {
-                return true;
+                return !dead.contains(host);
             }
         };
         node = new ChunkNode(id, store, transport, ring, peers, timeoutMs);

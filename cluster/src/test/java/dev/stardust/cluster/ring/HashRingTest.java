@@ -1,5 +1,7 @@
 package dev.stardust.cluster.ring;
 
+import java.util.stream.Collectors;
+import java.util.Random;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -78,6 +80,44 @@ class HashRingTest {
         RingSnapshot ring =
                 new RingSnapshot(1, 1, new TreeMap<>(Map.of("a" + seed, weight, "b" + seed, 1, "c" + seed, 1)));
         assertShare(HashRing.of(ring).shardsOf("a" + seed).size(), weight / (weight + 2.0));
+    }
+
+    @Property(tries = 50, seed = "1")
+    void ownersAreInAsManyZonesAsPossible(
+            @ForAll int seed,
+            @ForAll @IntRange(min = 1, max = 12) int members,
+            @ForAll @IntRange(min = 1, max = 5) int r) {
+        RingSnapshot plain = ring(seed, members, r);
+        Random random = new Random(seed);
+        Map<String, String> zones = new TreeMap<>();
+        plain.members().keySet().forEach(host -> zones.put(host, "zone-" + random.nextInt(3)));
+        HashRing ring = HashRing.of(plain.storing(r, zones));
+        for (int shard = 0; shard < HashRing.SHARDS; shard++) {
+            List<String> owners = ring.owners(shard);
+            assertEquals(Math.min(members, r), Set.copyOf(owners).size());
+            assertEquals(
+                    Math.min(Set.copyOf(zones.values()).size(), r),
+                    owners.stream().map(zones::get).distinct().count());
+            assertEquals(owners, ring.zones().spread(ring.readOrder(shard)).subList(0, owners.size()));
+        }
+    }
+
+    @Property(tries = 20, seed = "1")
+    void labelsThatGroupNoHostsOrAllHostsMoveNoShard(
+            @ForAll int seed,
+            @ForAll @IntRange(min = 1, max = 12) int members,
+            @ForAll @IntRange(min = 1, max = 5) int r) {
+        RingSnapshot plain = ring(seed, members, r);
+        HashRing before = HashRing.of(plain);
+        for (Map<String, String> zones : List.of(
+                Map.of(plain.members().firstKey(), "alone"),
+                before.members().stream().collect(Collectors.toMap(host -> host, host -> host)),
+                before.members().stream().collect(Collectors.toMap(host -> host, host -> "same")))) {
+            HashRing after = HashRing.of(plain.storing(r, zones));
+            for (int shard = 0; shard < HashRing.SHARDS; shard++) {
+                assertEquals(before.owners(shard), after.owners(shard));
+            }
+        }
     }
 
     /** Within five standard deviations of a random draw. */

@@ -60,6 +60,15 @@ class RingSnapshotTest {
     }
 
     @Test
+    void zonesAreStoredForMembersOnly() {
+        assertSame(RING, RING.storing(2, Map.of("stranger", "x")));
+        RingSnapshot zoned = RING.storing(3, Map.of("a", "x", "b", "y"));
+        assertEquals(4, zoned.epoch());
+        assertEquals(zoned, RingSnapshot.fromJson(zoned.toJson()));
+        assertEquals(Map.of("b", "y"), zoned.with("c", 1).without("a").zones());
+    }
+
+    @Test
     void viewAdoptsOnlyNewerRingsAndNotifiesListeners() {
         RingView view = new RingView();
         assertTrue(view.current().isEmpty());
