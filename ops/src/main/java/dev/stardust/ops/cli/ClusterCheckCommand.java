@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Mixin;
+import java.io.IOException;
+import picocli.CommandLine.Model.CommandSpec;
+import java.util.concurrent.Callable;
 import dev.stardust.ops.resource.Upkeep;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
@@ -13,14 +18,27 @@ import picocli.CommandLine.Command;
                     + " Lists the images, snapshots, volumes and VMs that have lost data. Exits with 1 if data is lost or a host could not be checked."
         },
         footer = "stardust cluster check")
-final class ClusterCheckCommand extends ResultCommand<Upkeep.Check> {
-    @Override
-    Upkeep.Check fetch(ApiClient client) {
-        return Jobs.result(client, Upkeep.CHECK, null, "");
-    }
+final class ClusterCheckCommand implements Callable<Integer> {
+    /** The same code as that of {@code scrub}. */
+    private static final int UNSOUND = 1;
+
+    @Mixin
+    private NodeOptions node;
+
+    @Mixin
+    private OutputOptions output;
+
+    @Spec
+    private CommandSpec spec;
 
     @Override
-    void show(PrintWriter out, Upkeep.Check check) {
+    public Integer call() throws IOException {
+        Upkeep.Check check = Jobs.result(node.client(), Upkeep.CHECK, null, "");
+        output.print(spec.commandLine().getOut(), check, out -> show(out, check));
+        return isSound(check) ? 0 : UNSOUND;
+    }
+
+    private static void show(PrintWriter out, Upkeep.Check check) {
         TextTable table = new TextTable("HOST", "READ", "DAMAGED", "RESTORED", "SURPLUS REMOVED");
         check.hosts()
                 .forEach(host -> table.row(
@@ -43,14 +61,13 @@ final class ClusterCheckCommand extends ResultCommand<Upkeep.Check> {
                     + (check.affectedVms().isEmpty() ? "none" : String.join(", ", check.affectedVms())));
             out.println(
                     "No live host and no bucket has these chunks. Start the hosts that are down. Otherwise import the same"
-                            + " images again, restore a backup, or remove these objects.");
+                            + " images again under other names (--name), restore a backup, or remove these objects.");
         } else if (isSound(check)) {
             out.println("all images, snapshots, volumes and VMs have all their chunks and copies");
         }
     }
 
-    @Override
-    boolean isSound(Upkeep.Check check) {
+    private static boolean isSound(Upkeep.Check check) {
         return check.lost().isEmpty()
                 && check.hosts().stream().allMatch(host -> host.problem().isEmpty());
     }

@@ -40,6 +40,7 @@ final class ChunkReplicator implements AutoCloseable {
     private final long bytesPerSecond;
     private final Object removing;
     private final CopyTimes times = new CopyTimes();
+    private final OwedCopies owed = new OwedCopies();
     private final Lane lane = Background.shared().lane("copies");
     private final Registry.Watch watch;
 
@@ -83,17 +84,17 @@ final class ChunkReplicator implements AutoCloseable {
             }
             CopyEntry written = picture.find(Kind.COPIES, host).orElse(NONE);
             CopyEntry told = times.standing(written, due);
-            if (told.percentOf(due) == 100 && owesCopies(ring, due, picture)) {
-                told = due;
-                isCountReported = false;
-            }
             if (times.cameAndWent(told, due)) {
                 copied = null;
             }
-            boolean begins = times.begins(told, due, nowMs());
             if (told.percent() == 100 && told.epoch() == ring.epoch()) {
                 copied = new Holders(ring, without(ring.members(), told.away()));
             }
+            if (chunks.takeMisplaced()) {
+                owed.add();
+            }
+            told = owed.standing(told, ring.snapshot(), picture);
+            boolean begins = times.begins(told, due, nowMs());
             if (told.percentOf(due) == 100) {
                 countedFor = null;
                 return;
@@ -107,22 +108,12 @@ final class ChunkReplicator implements AutoCloseable {
                 report(told);
             }
             if (begins) {
+                owed.passBegins(due, picture);
                 copy(new CopyPass(chunks, ring, picture.living(), bytesPerSecond), due);
             }
         } catch (IOException | RuntimeException e) {
             LOG.info("chunk replication is postponed: {}", Causes.text(e));
         }
-    }
-
-    /**
-     * Whether writes have missed owners that are back now. With two copies and no zones, the substitutes are as good as the
-     * owners.
-     */
-    private boolean owesCopies(HashRing ring, CopyEntry due, Picture picture) {
-        return (ring.snapshot().replication() > 2 || !ring.snapshot().zones().isEmpty())
-                && due.away().isEmpty()
-                && picture.full().isEmpty()
-                && chunks.takeMisplaced();
     }
 
     private SingleChunks count(Set<String> others) throws IOException {

@@ -73,7 +73,9 @@ final class StoreCheck {
             } catch (IOException | CompletionException e) {
                 problem = "cannot check segment " + segment + ": " + Causes.text(e);
             }
-            listener.checked(segment);
+            if (problem.isEmpty()) { // The next check must resume at the segment that failed.
+                listener.checked(segment);
+            }
         }
     }
 

@@ -17,15 +17,18 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 import org.agrona.collections.LongHashSet;
 
-/** Removes the chunks that belong on other hosts, once those hosts have verified their copies. Calls block. */
-record SurplusChunks(Member member, long bytesPerSecond) {
+/**
+ * Removes the chunks that belong on other hosts, once those hosts have verified their copies. Calls block. Internal: not
+ * part of the supported API.
+ */
+public record SurplusChunks(Member member, long bytesPerSecond) {
     private static final int BATCH = 1_024;
 
     /**
      * Whether all hosts are alive and have replicated their chunks for the current ring. A host cannot report that for the
      * next ring while it removes chunks, so no two hosts ever rely on each other's surplus.
      */
-    static boolean isSettled(HashRing ring, Picture picture) {
+    public static boolean isSettled(HashRing ring, Picture picture) {
         CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
         return due.away().isEmpty()
                 && picture.full().isEmpty()

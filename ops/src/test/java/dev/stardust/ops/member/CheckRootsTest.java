@@ -1,0 +1,18 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.vm.catalog.Kind;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class CheckRootsTest {
+    @Test
+    void ownersAreNamedAsUsersKnowThem() {
+        assertEquals(Optional.of("image library/debian"), CheckRoots.nameOf(Kind.IMAGES.key("library/debian")));
+        assertEquals(Optional.of("snapshot web-1"), CheckRoots.nameOf(Kind.SNAPSHOTS.key("web-1")));
+        assertEquals(Optional.of("VM web"), CheckRoots.nameOf(Kind.MEMORIES.key("web")));
+        assertEquals(Optional.of("volume db"), CheckRoots.nameOf(Kind.REPLICAS.key("db")));
+        assertEquals(Optional.empty(), CheckRoots.nameOf(Kind.FIRST_READS.key("abc")));
+    }
+}
