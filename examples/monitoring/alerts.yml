@@ -154,7 +154,24 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} found damaged chunks"
-          description: "Check the disk and the memory of that host."
+          description: "Run 'stardust cluster check' to repair them now. Check the disk and the memory of that host."
+
+      - alert: StardustDataLost
+        expr: max by (job) (stardust_check_lost_objects) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some chunks of {{ $labels.job }} have no intact copy"
+          description: "Run 'stardust cluster check' to list the affected images, snapshots, volumes and VMs."
+
+      - alert: StardustCheckOverdue
+        expr: stardust_check_age_seconds > 2 * (stardust_check_interval_seconds > 0)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not checked its chunks for {{ $value | humanizeDuration }}"
+          description: "Find the reason with 'stardust events'. If the check is too slow, raise the cluster setting scrub-rate."
 
       - alert: StardustMigrationFailed
         expr: increase(stardust_migration_duration_seconds_count{outcome="failure"}[15m]) > 0

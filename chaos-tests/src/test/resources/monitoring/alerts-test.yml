@@ -235,6 +235,38 @@ tests:
         exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
       - {eval_time: 70m, expr: *DamagedChunks}
 
+  - name: StardustDataLost
+    interval: 1m
+    input_series:
+      - series: stardust_check_lost_objects{job="stardust",instance="a"}
+        values: 0x9 2x39 0x39
+      - series: stardust_check_lost_objects{job="stardust",instance="b"}
+        values: 0x89
+    promql_expr_test:
+      - {eval_time: 9m, expr: &DataLost 'ALERTS{alertname="StardustDataLost",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate) (ALERTS{alertname="StardustDataLost",alertstate="firing"})
+        exp_samples: [{labels: '{job="stardust",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *DataLost}
+
+  - name: StardustCheckOverdue, except where background checks are off
+    interval: 1m
+    input_series:
+      - series: stardust_check_age_seconds{job="stardust",instance="a"}
+        values: 0+60x89 0x9
+      - series: stardust_check_interval_seconds{job="stardust",instance="a"}
+        values: 600x99
+      - series: stardust_check_age_seconds{job="stardust-off",instance="b"}
+        values: 0+60x99
+      - series: stardust_check_interval_seconds{job="stardust-off",instance="b"}
+        values: 0x99
+    promql_expr_test:
+      - {eval_time: 80m, expr: &CheckOverdue 'ALERTS{alertname="StardustCheckOverdue",alertstate="firing"}'}
+      - eval_time: 81m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustCheckOverdue",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 90m, expr: *CheckOverdue}
+
   - name: StardustMigrationFailed
     interval: 1m
     input_series:
