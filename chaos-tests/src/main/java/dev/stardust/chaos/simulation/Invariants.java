@@ -100,16 +100,19 @@ final class Invariants {
 
     /** Checks the invariants that hold once the cluster has been healthy for a while. */
     void atRest() {
-        Picture picture = world.picture();
-        picture.placements()
+        requireAllRun(" does not run on its assigned host, although all faults have ended");
+        require(
+                world.picture().all(Kind.LEFT_BEHIND).isEmpty(),
+                () -> "hosts still have leftovers of VMs that moved to other hosts");
+    }
+
+    void requireAllRun(String otherwise) {
+        world.picture().placements()
                 .forEach((vm, place) -> require(
                         world.hosts.stream()
                                 .anyMatch(host -> host.id.equals(place.host())
                                         && host.runsGuests()
                                         && host.guests.containsKey(vm)),
-                        () -> vm + " does not run on its assigned host, although all faults have ended"));
-        require(
-                picture.all(Kind.LEFT_BEHIND).isEmpty(),
-                () -> "hosts still have leftovers of VMs that moved to other hosts");
+                        () -> vm + otherwise));
     }
 }

@@ -17,7 +17,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust simulate --first 42 --seeds 1",
-        description = "Simulate leases, fencing, failover and replication under random faults, and check safety"
+        description = "Simulate leases, fencing, failover, replication and the loss of a zone under random faults, and check safety"
                 + " invariants. Then verify that the simulation detects deliberately injected bugs.")
 public final class SimulateCommand implements Callable<Integer> {
     @Option(
@@ -62,6 +62,7 @@ public final class SimulateCommand implements Callable<Integer> {
                 TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs),
                 broken.size());
         boolean found = simulateBuckets();
+        found &= simulateZones();
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<SimulationRun> shown = finds(bug);
             found &= shown.isPresent();
@@ -70,6 +71,39 @@ public final class SimulateCommand implements Callable<Integer> {
                             .orElse("NOT FOUND"));
         }
         return broken.isEmpty() && found ? 0 : ToolException.INTERNAL;
+    }
+
+    /** Returns whether every history survived the loss of a zone, and all injected flaws were detected. */
+    private boolean simulateZones() {
+        List<ZoneSimulation.Result> runs = LongStream.range(first, first + seeds)
+                .parallel()
+                .mapToObj(seed -> ZoneSimulation.run(seed, ZoneSimulation.Flaw.NONE))
+                .toList();
+        List<ZoneSimulation.Result> broken =
+                runs.stream().filter(run -> !run.breach().isEmpty()).toList();
+        broken.forEach(run -> System.out.println("zone seed " + run.seed() + ": " + run.breach()));
+        System.out.printf(
+                Locale.ROOT,
+                "%,d zone simulations, %,d deploys refused, %,d hosts removed, %,d surplus copies removed,"
+                        + " %,d VMs in lost zones: %d violated an invariant%n"
+                        + "before the loss, %,d had a chunk in only one zone for a while, and %,d needed another host%n",
+                seeds,
+                runs.stream().mapToLong(ZoneSimulation.Result::refusals).sum(),
+                runs.stream().mapToLong(ZoneSimulation.Result::departures).sum(),
+                runs.stream().mapToLong(ZoneSimulation.Result::trimmed).sum(),
+                runs.stream().mapToLong(ZoneSimulation.Result::restarted).sum(),
+                broken.size(),
+                runs.stream().filter(ZoneSimulation.Result::exposed).count(),
+                runs.stream().filter(ZoneSimulation.Result::extended).count());
+        boolean found = true;
+        for (ZoneSimulation.Flaw flaw : EnumSet.complementOf(EnumSet.of(ZoneSimulation.Flaw.NONE))) {
+            Optional<ZoneSimulation.Result> shown = ZoneSimulation.detect(flaw);
+            found &= shown.isPresent();
+            System.out.println("injected bug " + flaw + ": "
+                    + shown.map(run -> "detected with seed " + run.seed() + ", " + run.breach())
+                            .orElse("NOT FOUND"));
+        }
+        return broken.isEmpty() && found;
     }
 
     /** Returns whether no run lost data, and all injected bugs were detected. */

@@ -165,6 +165,12 @@ final class SimulatedHost {
         gone = true;
     }
 
+    /** Gives up a VM that has migrated to another host. */
+    void release(String vm) {
+        guests.remove(vm);
+        records.remove(vm);
+    }
+
     boolean isGone() {
         return gone;
     }
@@ -248,7 +254,9 @@ final class SimulatedHost {
         lead();
         arm();
         guard();
-        List.copyOf(guests.keySet()).forEach(this::write);
+        if (world.guestsWrite) {
+            List.copyOf(guests.keySet()).forEach(this::write);
+        }
         if (world.random.nextInt(20) == 0) {
             synced.addAll(unsynced);
         }

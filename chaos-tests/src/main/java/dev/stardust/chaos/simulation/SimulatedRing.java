@@ -1,5 +1,10 @@
 package dev.stardust.chaos.simulation;
 
+import dev.stardust.chunk.ring.Holders;
+import java.util.stream.Collectors;
+import java.util.Set;
+import java.util.function.Predicate;
+import dev.stardust.cluster.ring.Zones;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.ring.HashRing;
@@ -40,7 +45,13 @@ final class SimulatedRing {
     /** The shard of each chunk whose import was acknowledged. None of these chunks is garbage. */
     private final List<Integer> shards = new ArrayList<>();
 
+    /** Whether hosts replicate again after writes have missed their owners. */
+    boolean repaysCopies = true;
+
+    boolean removesLostHosts = true;
+
     private boolean lacksCopies;
+    private int trimmed;
     private int copied;
     private int departures;
 
@@ -58,6 +69,11 @@ final class SimulatedRing {
     /** How many hosts have left or were removed. */
     int departures() {
         return departures;
+    }
+
+    /** Returns the number of surplus copies that were removed. */
+    int trimmed() {
+        return trimmed;
     }
 
     SimulatedStore store(String host) {
@@ -83,6 +99,28 @@ final class SimulatedRing {
         return ringOf(world.now());
     }
 
+    void spreadOver(Zones zones) {
+        RingSnapshot now = ringOf(world.now()).snapshot();
+        if (!now.storing(COPIES, zones.byHost()).equals(now)) {
+            membership.store(COPIES, zones.byHost()).toCompletableFuture().join();
+        }
+    }
+
+    /** Lets a random host remove its surplus copies. */
+    void trimSurplus() {
+        any().trim(removed -> {
+            trimmed += removed;
+            requireNoneLost();
+        });
+    }
+
+    /** Whether these hosts have all copies of some chunk. */
+    boolean hasChunkOnlyOn(Predicate<SimulatedHost> hosts) {
+        BitSet elsewhere = new BitSet();
+        stores.values().stream().filter(store -> !hosts.test(store.host)).forEach(store -> elsewhere.or(store.chunks));
+        return elsewhere.cardinality() < shards.size();
+    }
+
     void copy(BitSet chunks, SimulatedStore to) {
         int before = to.chunks.cardinality();
         to.chunks.or(chunks);
@@ -95,13 +133,12 @@ final class SimulatedRing {
         HashRing ring = importer.ring();
         for (int n = 0; n < IMPORTED_AT_ONCE && importer.takes(ring); n++) {
             int shard = world.random.nextInt(HashRing.SHARDS);
-            List<SimulatedStore> takers = ring.readOrder(shard).stream()
-                    .map(stores::get)
-                    .filter(store -> store.takes(ring))
-                    .limit(COPIES)
-                    .toList();
+            Set<String> reachable = ring.members().stream()
+                    .filter(host -> stores.get(host).takes(ring))
+                    .collect(Collectors.toSet());
+            List<String> takers = new Holders(ring, reachable).of(shard);
             if (takers.size() == COPIES) {
-                takers.forEach(store -> store.chunks.set(shards.size()));
+                takers.forEach(host -> stores.get(host).accept(shards.size(), ring.owns(host, shard)));
                 shards.add(shard);
             }
         }
@@ -111,16 +148,19 @@ final class SimulatedRing {
     void change() {
         boolean spare = world.hosts.size() > Fence.LEAST_VOTERS;
         switch (world.random.nextInt(4)) {
-            case 0 -> addHost();
+            case 0 -> {
+                if (world.hosts.size() < MOST_HOSTS) {
+                    addHost();
+                }
+            }
             case 1 -> {
                 if (spare) {
                     any().leave();
                 }
             }
             case 2 -> {
-                if (spare && (!lacksCopies || areCopiesInPlace())) {
-                    lacksCopies = true;
-                    destroy(any());
+                if (spare) {
+                    loseDisk(any().host);
                 }
             }
             default -> {
@@ -135,14 +175,23 @@ final class SimulatedRing {
         return stores.get(world.hosts.get(world.random.nextInt(world.hosts.size())).id);
     }
 
-    private void addHost() {
-        if (world.hosts.size() < MOST_HOSTS) {
+    /** Destroys a host with its disk, unless an earlier loss is still being repaired. Returns whether it did. */
+    boolean loseDisk(SimulatedHost host) {
+        if (lacksCopies && !areCopiesInPlace()) {
+            return false;
+        }
+        lacksCopies = true;
+        destroy(stores.get(host.id));
+        return true;
+    }
+
+    SimulatedHost addHost() {
             SimulatedHost host = new SimulatedHost(world, "new-" + stores.size());
             world.hosts.add(host);
             world.apply(new Txn(world.id(), List.of(), List.of(host.entry())));
             stores.put(host.id, new SimulatedStore(world, this, host));
             host.heal();
-        }
+        return host;
     }
 
     /**
@@ -165,10 +214,11 @@ final class SimulatedRing {
         }
     }
 
-    /** Simulates {@code node rm --force} of hosts that lost their disks, once their leases have expired. */
+    /** Simulates {@code node rm --force} of hosts that lost their disks, once they are dead and have no VMs. */
     void removeLost() {
         world.hosts.stream()
                 .filter(host -> host.isGone() && !world.picture().living().contains(host.id))
+                .filter(host -> removesLostHosts && world.picture().index().vmsOn(host.id).isEmpty())
                 .toList()
                 .forEach(this::remove);
     }
@@ -194,7 +244,7 @@ final class SimulatedRing {
     }
 
     /** Whether all hosts are alive and {@code cluster status} would report full replication. */
-    private boolean areCopiesInPlace() {
+    boolean areCopiesInPlace() {
         Picture picture = world.picture();
         CopyEntry due = CopyEntry.due(ringOf(world.now()).snapshot(), picture);
         return world.hosts.stream()

@@ -1,5 +1,8 @@
 package dev.stardust.chaos.simulation;
 
+import java.util.function.IntConsumer;
+import dev.stardust.ops.member.OwedCopies;
+import dev.stardust.ops.member.SurplusChunks;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.ring.Holders;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -40,6 +43,7 @@ final class SimulatedStore {
     private final SimulatedRing all;
     private int life = -1;
     private CopyTimes times;
+    private OwedCopies owed = new OwedCopies();
     private HashRing ring;
     private boolean copies;
     private boolean leaves;
@@ -60,6 +64,14 @@ final class SimulatedStore {
     /** Whether this host accepts chunks from a host that uses the given ring. */
     boolean takes(HashRing theirs) {
         return host.works() && host.canSend() && host.canReceive() && ring.epoch() == theirs.epoch();
+    }
+
+    /** Stores a new chunk, as its owner or as a substitute. */
+    void accept(int chunk, boolean owned) {
+        chunks.set(chunk);
+        if (!owned) {
+            owed.add();
+        }
     }
 
     private void learn(HashRing told) {
@@ -84,6 +96,7 @@ final class SimulatedStore {
         if (life != host.generation()) {
             life = host.generation();
             times = new CopyTimes();
+            owed = new OwedCopies();
             copies = false;
             leaves = false;
         }
@@ -97,10 +110,23 @@ final class SimulatedStore {
 
     private void keepCopies(Picture picture) {
         CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
-        if (!copies
-                && times.begins(
-                        picture.find(Kind.COPIES, host.id).orElse(NOTHING_TOLD), due, world.nowNs() / World.MS)) {
+        if (copies) {
+            return;
+        }
+        CopyEntry written = picture.find(Kind.COPIES, host.id).orElse(NOTHING_TOLD);
+        CopyEntry told = all.repaysCopies ? owed.standing(written, ring.snapshot(), picture) : written;
+        if (!told.equals(written)) {
+            // A node waits for the commit, so this report never overtakes that of the pass.
+            world.send(
+                    host,
+                    new Change<>(
+                            List.of(picture.unchanged(Kind.COPIES, host.id)),
+                            List.of(Kind.COPIES.put(host.id, told)),
+                            null),
+                    applied -> {});
+        } else if (times.begins(told, due, world.nowNs() / World.MS)) {
             copies = true;
+            owed.passBegins(due, picture);
             pass(ring, picture.living(), whole -> {
                 copies = false;
                 times.ended(world.nowNs() / World.MS);
@@ -114,13 +140,32 @@ final class SimulatedStore {
 
     /** Simulates a {@link CopyPass}, and reports whether all hosts accepted their chunks. */
     private void pass(HashRing by, Set<String> living, Consumer<Boolean> ended) {
+        offer(by, byHolder(chunks, new Holders(by, living)), 1, true, ended);
+    }
+
+    /** Simulates {@link SurplusChunks}: the owners confirm their copies, and then this host deletes its own. */
+    void trim(IntConsumer removed) {
+        HashRing by = ring;
+        if (!host.works() || !SurplusChunks.isSettled(by, host.picture())) {
+            return;
+        }
+        BitSet surplus = new BitSet();
+        chunks.stream().filter(chunk -> !by.owns(host.id, all.shardOf(chunk))).forEach(surplus::set);
+        offer(by, byHolder(surplus, new Holders(by, by.members())), 1, true, confirmed -> {
+            if (confirmed && !copies && ring.epoch() == by.epoch() && SurplusChunks.isSettled(by, host.picture())) {
+                surplus.and(chunks);
+                chunks.andNot(surplus);
+                removed.accept(surplus.cardinality());
+            }
+        });
+    }
+
+    private NavigableMap<String, BitSet> byHolder(BitSet offered, Holders holders) {
         NavigableMap<String, BitSet> due = new TreeMap<>();
-        chunks.stream()
-                .forEach(chunk -> new Holders(by, living).of(all.shardOf(chunk)).forEach(holder -> due.computeIfAbsent(
-                                holder, none -> new BitSet())
-                        .set(chunk)));
+        offered.stream().forEach(chunk -> holders.of(all.shardOf(chunk))
+                .forEach(holder -> due.computeIfAbsent(holder, none -> new BitSet()).set(chunk)));
         due.remove(host.id);
-        offer(by, due, 1, true, ended);
+        return due;
     }
 
     /** Offers the chunks to one host at a time. */

@@ -23,7 +23,7 @@ import java.util.List;
  * @param breach the violated invariant, or empty
  */
 public record SimulationRun(long seed, long steps, int failovers, int departures, int copies, String breach) {
-    private static final long STORM_NS = 150_000 * World.MS;
+    static final long STORM_NS = 150_000 * World.MS;
     private static final long CALM_NS = 90_000 * World.MS;
 
     /** A failed replication pass is retried after a minute. */
@@ -33,8 +33,8 @@ public record SimulationRun(long seed, long steps, int failovers, int departures
 
     /** Runs the simulation. */
     public static SimulationRun of(long seed, Bug bug) {
-        World ofVms = world(seed, bug);
-        World ofChunks = world(~seed, bug);
+        World ofVms = world(seed, bug, Fence.LEAST_VOTERS);
+        World ofChunks = world(~seed, bug, Fence.LEAST_VOTERS);
         SimulatedRing ring = new SimulatedRing(ofChunks);
         long steps = 0;
         String breach = "";
@@ -51,9 +51,9 @@ public record SimulationRun(long seed, long steps, int failovers, int departures
         return new SimulationRun(seed, steps, ofVms.invariants.failovers(), ring.departures(), ring.copied(), breach);
     }
 
-    private static World world(long seed, Bug bug) {
+    static World world(long seed, Bug bug, int leastHosts) {
         World world = new World(seed, bug);
-        for (int n = Fence.LEAST_VOTERS + world.random.nextInt(3); n > 0; n--) {
+        for (int n = leastHosts + world.random.nextInt(3); n > 0; n--) {
             SimulatedHost host = new SimulatedHost(world, "host-" + n);
             world.hosts.add(host);
             host.heal();
@@ -67,7 +67,7 @@ public record SimulationRun(long seed, long steps, int failovers, int departures
     }
 
     /** Runs the period of faults and returns the number of steps. */
-    private static long runFaults(World world) {
+    static long runFaults(World world) {
         world.setUnreliableNetwork(true);
         for (long at = 10_000 * World.MS; at < STORM_NS; at += world.random.nextLong(25_000) * World.MS) {
             long lastsNs = Math.min(STORM_NS - at, world.random.nextLong(40_000) * World.MS);

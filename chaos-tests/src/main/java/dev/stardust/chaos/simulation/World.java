@@ -1,5 +1,6 @@
 package dev.stardust.chaos.simulation;
 
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
@@ -32,6 +33,9 @@ final class World implements Registry {
     final Bug bug;
     final List<SimulatedHost> hosts = new ArrayList<>();
     final Invariants invariants = new Invariants(this);
+
+    /** Whether guests write to replicated volumes. The ring does not replicate those writes. */
+    boolean guestsWrite = true;
 
     private record Due(long atNs, long number, Runnable task) {}
 
@@ -144,6 +148,11 @@ final class World implements Registry {
 
     void send(SimulatedHost from, Change<?> change, Consumer<Boolean> applied) {
         ask(from, () -> apply(new Txn(id(), change.when(), change.then())), applied);
+    }
+
+    /** Changes the cluster state at once, as an operator's command on the leader would. */
+    void write(List<Op> ops) {
+        apply(new Txn(id(), List.of(), ops));
     }
 
     boolean apply(Txn txn) {
