@@ -1,5 +1,11 @@
 package dev.stardust.chaos;
 
+import java.io.UncheckedIOException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.URLConnection;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -39,6 +45,28 @@ public record Operator(LocalCluster nodes, Member at) {
 
     public JsonNode get(String path) {
         return nodes.client(at).get(path);
+    }
+
+    /** Returns one of the node's metrics without labels, named without "stardust_". */
+    public double metric(String name) {
+        try {
+            URLConnection request = URI.create("http://127.0.0.1:" + at.portBase() + "/metrics")
+                    .toURL()
+                    .openConnection();
+            request.setRequestProperty(
+                    "Authorization",
+                    "Bearer " + get("/cluster/metrics-token").path("token").asText());
+            try (InputStream in = request.getInputStream()) {
+                return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                        .lines()
+                        .filter(line -> line.startsWith("stardust_" + name + " "))
+                        .mapToDouble(line -> Double.parseDouble(line.split(" ", -1)[1]))
+                        .findFirst()
+                        .orElseThrow();
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Returns a field of a VM's status. */

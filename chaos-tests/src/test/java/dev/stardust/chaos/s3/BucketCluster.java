@@ -114,21 +114,8 @@ final class BucketCluster implements AutoCloseable {
     }
 
     /** Returns a metric without labels, named without "stardust_". */
-    double metric(String name) throws IOException {
-        URLConnection request = URI.create("http://127.0.0.1:" + operator.at().portBase() + "/metrics")
-                .toURL()
-                .openConnection();
-        request.setRequestProperty(
-                "Authorization",
-                "Bearer " + operator.get("/cluster/metrics-token").path("token").asText());
-        try (InputStream in = request.getInputStream()) {
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8)
-                    .lines()
-                    .filter(line -> line.startsWith("stardust_" + name + " "))
-                    .mapToDouble(line -> Double.parseDouble(line.split(" ")[1]))
-                    .findFirst()
-                    .orElseThrow();
-        }
+    double metric(String name) {
+        return operator.metric(name);
     }
 
     Optional<String> diskHash(String vm) {
