@@ -1,5 +1,7 @@
 package dev.stardust.chaos.simulation;
 
+import dev.stardust.scheduler.placement.FailoverPlan;
+import java.time.Instant;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
@@ -35,8 +37,11 @@ final class SimulatedDeploys {
 
     /** Deploys up to three VMs of a random size, unless the cluster refuses them. */
     void deploy() {
-        String name = "app" + world.id();
         Picture picture = world.picture();
+        if (isFailingOver(picture)) {
+            return;
+        }
+        String name = "app" + world.id();
         List<VmEntry> wanted = DeploymentSpec.parse(
                         "simulated.yaml",
                         "name: %s\nvms: [{name: %s, count: %d, memory: %dMiB, restart: always}]"
@@ -59,6 +64,11 @@ final class SimulatedDeploys {
         world.write(ops);
     }
 
+    /** The scheduler's queue plans no other request until a failover is committed. */
+    private static boolean isFailingOver(Picture picture) {
+        return FailoverPlan.of(picture, Instant.EPOCH).stream().anyMatch(step -> !step.to().isEmpty());
+    }
+
     private static List<Op> assigning(String vm, Placement place) {
         return List.of(Kind.PLACEMENTS.put(vm, place), Kind.GUARDS.put(vm, new GuardEntry(place, true)));
     }
@@ -67,7 +77,7 @@ final class SimulatedDeploys {
     boolean drain(SimulatedHost host) {
         Picture picture = world.picture();
         List<String> vms = picture.index().vmsOn(host.id).stream().sorted().toList();
-        if (!host.guests.keySet().containsAll(vms)) {
+        if (isFailingOver(picture) || !host.guests.keySet().containsAll(vms)) {
             return false;
         }
         Placer placer = new Placer(HostView.of(picture).stream()

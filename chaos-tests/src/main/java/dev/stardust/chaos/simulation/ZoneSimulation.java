@@ -140,13 +140,17 @@ final class ZoneSimulation {
     private void operate() {
         world.every(SECOND, this::reconcile);
         world.every(7 * SECOND, ring::removeLost);
-        world.every(5 * SECOND, ring::trimSurplus);
+        // Trimming also delivers missing copies, so it would hide faults of the replication if every history had it.
+        if (world.random.nextBoolean()) {
+            world.every(2 * SECOND, ring::trimSurplus);
+        }
         duringFaults(4, () -> {
             ring.importChunks();
             exposed |= ZONES.stream().anyMatch(zone -> ring.hasChunkOnlyOn(in(zone)));
         });
         duringFaults(14, deploys::deploy);
         duringFaults(30, this::changeHosts);
+        duringFaults(100, this::isolateZone);
         SimulationRun.runFaults(world);
     }
 
@@ -177,6 +181,14 @@ final class ZoneSimulation {
 
     private List<String> voters() {
         return world.hosts.stream().limit(Fence.LEAST_VOTERS).map(host -> host.id).toList();
+    }
+
+    /** Leaves only one zone reachable, for less than a lease. Writes then put both copies there. */
+    private void isolateZone() {
+        for (SimulatedHost host : world.hosts.stream().filter(in(anyZone()).negate()).toList()) {
+            host.cut(false);
+            world.after(6 * SECOND, host::heal);
+        }
     }
 
     private void changeHosts() {
