@@ -1,23 +1,23 @@
 package dev.stardust.chaos.simulation;
 
-import dev.stardust.scheduler.placement.FailoverPlan;
-import java.time.Instant;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
+import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
+import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.scheduler.actor.DeploymentPlan;
-import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.VmChange;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,15 +1,12 @@
 package dev.stardust.chaos.simulation;
 
 import dev.stardust.chunk.ring.Holders;
-import java.util.stream.Collectors;
-import java.util.Set;
-import java.util.function.Predicate;
-import dev.stardust.cluster.ring.Zones;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.cluster.ring.Zones;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.catalog.CopyEntry;
@@ -20,7 +17,10 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**

@@ -1,8 +1,5 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.function.IntConsumer;
-import dev.stardust.ops.member.OwedCopies;
-import dev.stardust.ops.member.SurplusChunks;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.ring.Holders;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -10,6 +7,8 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.ops.member.CopyTimes;
 import dev.stardust.ops.member.Departures;
+import dev.stardust.ops.member.OwedCopies;
+import dev.stardust.ops.member.SurplusChunks;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -22,6 +21,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
 /**

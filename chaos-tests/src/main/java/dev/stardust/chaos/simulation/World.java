@@ -1,7 +1,7 @@
 package dev.stardust.chaos.simulation;
 
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;

@@ -1,7 +1,5 @@
 package dev.stardust.chunk.ring;
 
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
 import com.typesafe.config.ConfigFactory;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.membership.HostAddress;
@@ -21,6 +19,8 @@ import java.nio.channels.DatagramChannel;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.BootstrapSetup;

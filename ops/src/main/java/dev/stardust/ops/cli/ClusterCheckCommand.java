@@ -1,13 +1,13 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Spec;
-import picocli.CommandLine.Mixin;
-import java.io.IOException;
-import picocli.CommandLine.Model.CommandSpec;
-import java.util.concurrent.Callable;
 import dev.stardust.ops.resource.Upkeep;
+import java.io.IOException;
 import java.io.PrintWriter;
+import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "check",

@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.Kind;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.vm.catalog.Kind;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 

@@ -1,11 +1,11 @@
 package dev.stardust.ops.member;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.ring.RingSnapshot;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
