@@ -19,6 +19,8 @@ import java.nio.channels.DatagramChannel;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorRef;
 import org.apache.pekko.actor.BootstrapSetup;
@@ -34,6 +36,10 @@ final class TestHost implements AutoCloseable {
     final ChunkStore store;
     final RingView ring = new RingView();
     final ChunkNode node;
+
+    /** The hosts that this host considers dead. */
+    final Set<String> dead = ConcurrentHashMap.newKeySet();
+
     private final AeronDriver driver;
     private final StreamTransport transport;
     private final ActorSystem<Void> system;
@@ -61,7 +67,7 @@ final class TestHost implements AutoCloseable {
 
             @Override
             public boolean alive(String host) {
-                return true;
+                return !dead.contains(host);
             }
         };
         node = new ChunkNode(id, store, transport, ring, peers, timeoutMs);
