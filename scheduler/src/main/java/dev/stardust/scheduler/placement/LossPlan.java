@@ -10,6 +10,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.IntSummaryStatistics;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -98,21 +99,50 @@ public final class LossPlan {
                 .map(vm -> Demand.of(picture, vm, vm.spec().needs()))
                 .sorted(Demand.placementOrder(first))
                 .toList();
-        List<Demand> stranded = demands.isEmpty()
-                ? List.of()
-                : Placer.place(
-                                hosts.stream()
-                                        .filter(host -> !ids.contains(host.id()))
-                                        .toList(),
-                                demands)
-                        .stream()
-                        .filter(Decision.Refused.class::isInstance)
-                        .map(decision -> ((Decision.Refused) decision).demand())
-                        .toList();
+        List<HostView> others =
+                hosts.stream().filter(host -> !ids.contains(host.id())).toList();
+        List<Demand> stranded = demands.isEmpty() ? List.of() : refused(others, demands);
+        if (stranded.isEmpty() && lost.size() > 1) {
+            stranded = crowdedOut(others, demands, first);
+        }
         return new Shortfall(
                 name,
                 stranded.stream().map(Demand::vm).toList(),
                 stranded.stream().mapToLong(vm -> vm.mibOn().applyAsInt(first)).sum());
+    }
+
+    private static List<Demand> refused(List<HostView> hosts, List<Demand> demands) {
+        return Placer.place(hosts, demands).stream()
+                .filter(Decision.Refused.class::isInstance)
+                .map(decision -> ((Decision.Refused) decision).demand())
+                .toList();
+    }
+
+    /**
+     * Returns the VMs that may find no host if the others are placed first. The leases of a zone's hosts expire one by one,
+     * so their VMs fail over in any order. A VM is safe if the others are too small or too few to fill all its hosts.
+     */
+    private static List<Demand> crowdedOut(List<HostView> hosts, List<Demand> demands, String source) {
+        IntSummaryStatistics all = demands.stream()
+                .mapToInt(vm -> vm.mibOn().applyAsInt(source))
+                .summaryStatistics();
+        return demands.stream()
+                .filter(vm -> {
+                    long otherMib = all.getSum() - vm.mibOn().applyAsInt(source);
+                    long otherVms = all.getCount() - 1;
+                    for (HostView host : hosts) {
+                        if (host.obstacle(vm).isEmpty()) {
+                            long blockingMib = host.freeMib() - vm.mibOn().applyAsInt(host.id()) + 1L;
+                            otherMib -= blockingMib;
+                            otherVms -= (blockingMib - 1) / Math.max(1, all.getMax()) + 1;
+                            if (otherMib < 0 || otherVms < 0) {
+                                return false;
+                            }
+                        }
+                    }
+                    return true;
+                })
+                .toList();
     }
 
     /**
