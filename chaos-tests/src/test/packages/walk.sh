@@ -67,6 +67,20 @@ https_server() { # port
   openssl s_server -quiet -www -accept "192.0.2.1:$1" -key "/root/$1.key" -cert "/root/$1.crt" 2>/dev/null &
 }
 
+# A real reboot would end this script, so the service gets a systemctl which reports that the system is stopping.
+restart_as_in_a_reboot() {
+  local overrides=/run/systemd/system/stardust.service.d
+  mkdir -p "$overrides" /root/stopping
+  printf '#!/bin/sh\necho stopping\n' >/root/stopping/systemctl
+  chmod +x /root/stopping/systemctl
+  printf '[Service]\nEnvironment=PATH=/root/stopping:/usr/sbin:/usr/bin:/sbin:/bin\n' >"$overrides/stopping.conf"
+  systemctl daemon-reload
+  systemctl stop stardust
+  rm -r "$overrides" /root/stopping
+  systemctl daemon-reload
+  systemctl start stardust
+}
+
 pruned() { systemctl start stardust-prune.service && [ ! -e "$1" ]; }
 
 not command -v java javac mvn gcc cc ld
@@ -151,9 +165,20 @@ install_next --service
 never_restarted old
 ok "removed and reinstalled with running VMs"
 
+first_host=$(member inspect old --format '{{.host}}')
 eventually member rm --force old
 eventually pruned "$first"
 ok "the old version is deleted after its last VM"
+
+member run -d --name pinned --host "$first_host" busybox sleep 100000
+eventually mark pinned
+member exec pinned sh -c 'echo unflushed >/note'
+restart_as_in_a_reboot
+eventually member exec pinned grep -q unflushed /note
+not member exec pinned test -e /dev/mark
+prints "shut down: pinned" journalctl -u stardust
+member rm --force pinned
+ok "the service shuts a VM down cleanly when the system stops, and starts it again"
 
 stardust down "${second[@]}"
 stardust down

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -63,6 +64,19 @@ public record Operator(LocalCluster nodes, Member at) {
     /** Waits until the VM would fail over if its host died. */
     public void awaitFailoverReady(String vm) {
         await("/vms/" + vm + "/explanation", "death", "it restarts on another host");
+    }
+
+    /** Stops a node as its service does, and leaves its workers running. */
+    public static void stopNode(Member host) throws Exception {
+        signal("TERM", LocalCluster.nodeProcesses(host));
+        LocalCluster.await(host.name() + " has exited", LIMIT_MS, () -> LocalCluster.nodeProcesses(host)
+                .isEmpty());
+    }
+
+    /** Starts a node that has exited, and waits until it is a member again. */
+    public void startNode(Member host) throws IOException {
+        nodes.start(host);
+        nodes.awaitState(host, "member", LIMIT_MS);
     }
 
     /** Sends a signal to processes of this cluster. */

@@ -20,6 +20,7 @@ class SleepFailoverTest {
             }
             nodes.form(Operator.LIMIT_MS);
             Operator first = new Operator(nodes, nodes.member("node-1"));
+            first.out("cluster set lease 7");
             first.with("deploy", "name: app\nvms: [{name: idle, memory: 32MiB, restart: always}]\n")
                     .ok();
             first.awaitFailoverReady("idle");

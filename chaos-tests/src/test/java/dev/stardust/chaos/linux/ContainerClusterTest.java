@@ -70,6 +70,46 @@ class ContainerClusterTest {
     }
 
     @Test
+    void containersSurviveAShutdownAndAFailoverFromEncryptedReplicas(@TempDir Path directory) throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts(1)) {
+            Path key =
+                    Files.writeString(Files.createTempFile(directory, "master", ".key"), "0123456789abcdef".repeat(4));
+            for (int i = 0; i < 3; i++) {
+                hosts.add("sh", "-c", "exec \"$@\" --master-key-file \"$0\"", key.toString());
+            }
+            Operator user = hosts.start();
+            user.out("cluster set lease 7");
+            user.out("cluster export-key " + hosts.files().resolve("recovery"));
+            user.out("drain node-1");
+            user.out("drain node-2");
+            String run = "run --runtime container -d --net none --name ";
+            user.out(run + "safe --restart always --durability replicated box sleep 999");
+            user.out(run + "pinned --host node-3 box sleep 999");
+            user.out("node ready node-2");
+            user.shell("safe", "echo plain >/file; busybox sync /file");
+            user.out("cluster encrypt");
+            user.shell("safe", "echo unflushed >>/file");
+            user.shell("pinned", "echo unflushed >/file");
+            assertEquals(
+                    "moved: safe\nshut down: pinned\nno VM runs on this host\n",
+                    user.at("node-3").out("node shutdown"));
+            Operator.stopNode(user.nodes().member("node-3"));
+            user.startNode(user.nodes().member("node-3"));
+            user.await("/vms/pinned", "ready", "true");
+            assertEquals("unflushed\n", user.shell("pinned", "cat /file"));
+
+            user.await("/vms/safe", "ready", "true");
+            user.shell("safe", "echo encrypted >>/file; busybox sync /file");
+            user.awaitFailoverReady("safe");
+            LocalCluster.killHost(user.nodes().member("node-2"));
+            user.await("/vms/safe", "host", "node-3");
+            user.await("/vms/safe", "ready", "true");
+            assertEquals("plain\nunflushed\nencrypted\n", user.shell("safe", "cat /file"));
+            user.out("rm --force safe pinned");
+        }
+    }
+
+    @Test
     void hostWithoutNftablesKeepsNothingOfAFailedStartAndRestarts() throws Exception {
         Path directory = Files.createTempDirectory("stardust-path-");
         try (ContainerHosts hosts = new ContainerHosts(1)) {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
@@ -23,16 +24,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests reboots, health checks, failover and volume migration of Linux VMs on three hosts. */
+/** Tests reboots, health checks, failover, host shutdowns and volume migration of Linux VMs on three hosts. */
 @Tag("linux-portable")
 @Timeout(480)
 class PortableUpkeepTest {
     private static final String VM = "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR
             + ", networks: [], placement: {prefer: {doomed: 'yes'}}, ";
-
-    /** Appends numbers to a file, and prints each once it is flushed. */
-    private static final String COUNTS =
-            "n=$(tail -1 /data/n); while :; do n=$((n+1)); echo $n >>/data/n; sync; echo flushed $n; sleep 0.05; done";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     static Path folder;
@@ -51,6 +48,7 @@ class PortableUpkeepTest {
         operator = new Operator(nodes, nodes.member("node-1"));
         SmallKernel.buildBusybox(Cli.of(nodes, operator.at()));
         operator.out("node label node-3 doomed=yes");
+        operator.out("cluster set lease 7");
     }
 
     @AfterAll
@@ -120,13 +118,14 @@ class PortableUpkeepTest {
     }
 
     @Test
-    void replicatedVolumeAndSnapshotSurviveTheHost() throws Exception {
+    void replicatedVolumeReplicatedDiskAndSnapshotSurviveTheHost() throws Exception {
         operator.out("volume create rows --size 64MiB --host node-3 --durability replicated");
         assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +pending\n.*"));
         operator.with(
                         "deploy",
-                        "name: data\nvms:\n- {" + VM + "name: db, restart: always, command: [sh, -c, '" + COUNTS + "'],"
+                        "name: data\nvms:\n- {" + VM + "name: db, restart: always, " + FlushCounter.COMMAND + ","
                                 + " volumes: [{name: rows, path: /data}]}\n"
+                                + "- {" + VM + "name: root, restart: always, durability: replicated, " + FlushCounter.COMMAND + "}\n"
                                 + "- {" + VM
                                 + "name: pet, restart: always, restartFrom: snapshot, snapshots: {every: 1h},"
                                 + " command: [sh, -c, 'echo born >>/data/lives; sync; exec sleep 1000'], volumes: [{name: own, path: /data, size: 64MiB}]}")
@@ -138,32 +137,69 @@ class PortableUpkeepTest {
         operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
         operator.out("snapshot create pet");
         operator.awaitFailoverReady("pet");
-        LocalCluster.await("VM db has flushed 30 numbers", Operator.LIMIT_MS, () -> flushed(doomed) >= 30);
-
+        operator.awaitFailoverReady("root");
+        assertTrue(operator.out("explain root").contains("the replicas of its disks"));
+        List<FlushCounter> counters = List.of(new FlushCounter(operator, "db"), new FlushCounter(operator, "root"));
+        counters.forEach(counter -> counter.awaitFlushes(doomed, 30));
         LocalCluster.killHost(doomed);
-        long told = flushed(doomed);
-        for (String vm : List.of("db", "pet")) {
+        for (String vm : List.of("db", "root", "pet")) {
             operator.await("/vms/" + vm, "epoch", "2");
             operator.await("/vms/" + vm, "ready", "true");
         }
-        Member heir = nodes.member(operator.of("db", "host"));
-        LocalCluster.await("VM db flushes numbers on its new host", Operator.LIMIT_MS, () -> flushed(heir) > 0);
-        long first = Long.parseLong(numbers(heir).get(0));
-        assertTrue(
-                first == told + 1 || first == told + 2,
-                () -> "the last flushed number was " + told + ", but the VM resumed at " + first);
-        assertEquals("0\n", operator.shell("db", "awk '$1 != NR {wrong++} END {print wrong + 0}' /data/n"));
+        for (FlushCounter counter : counters) {
+            counter.assertContinuesAfter(doomed);
+        }
         assertEquals("kept\n", operator.shell("pet", "head -1 /data/lives"));
         assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +degraded\n.*"));
         assertTrue(operator.out("explain pet").contains("from snapshot pet-1, which loses up to"));
 
-        nodes.start(doomed);
+        operator.startNode(doomed);
         LocalCluster.await("node-3 has deleted its stale volumes", Operator.LIMIT_MS, () -> Stream.of("rows", "own")
                 .noneMatch(
                         volume -> Files.exists(doomed.data().resolve("volumes").resolve(volume))));
         assertTrue(operator.out("snapshot ls db").contains("left behind on node-3"));
         operator.out("prune");
         operator.out("deployment rm --force data");
+    }
+
+    @Test
+    void hostShutdownMovesVmsOrStopsThemCleanlyAndOnlyLosslessOnesFailOver() throws Exception {
+        String bound = VM.replace("prefer: {doomed", "require: {rebooted") + "restart: always, command: [sleep, '1000'], ";
+        operator.out("node label node-3 rebooted=yes");
+        operator.with(
+                        "deploy",
+                        "name: reboot\nvms:\n- {" + bound + "name: safe, durability: replicated}\n- {" + bound + "name: local}\n"
+                                + "- {name: mover, memory: 32MiB, placement: {prefer: {doomed: 'yes'}}, args: rate_mibs=0}\n"
+                                + "- {" + bound.replace("always", "never") + "name: plain}\n")
+                .ok();
+        for (String vm : List.of("safe", "local", "plain")) {
+            operator.await("/vms/" + vm, "ready", "true");
+            operator.shell(vm, "echo unflushed >/note");
+        }
+        for (String vm : List.of("safe", "local")) {
+            operator.await("/vms/" + vm + "/explanation", "death", "no other host can take it right now");
+        }
+        Member host = nodes.member("node-3");
+
+        assertEquals(
+                "moved: mover\nshut down: local, plain, safe\nwill fail over: safe\nno VM runs on this host\n",
+                operator.at("node-3").out("node shutdown"));
+        assertEquals("running", operator.of("mover", "state"));
+        operator.type("start plain").refused(6, "its host is shutting down", "stardust node ready node-3");
+        operator.out("node label node-2 rebooted=yes");
+        Operator.stopNode(host);
+        operator.await("/vms/safe", "host", "node-2");
+        operator.await("/vms/safe", "ready", "true");
+        assertTrue(operator.out("explain safe").contains("its host node-3 was shut down"));
+
+        operator.startNode(host);
+        for (String vm : List.of("safe", "local", "plain")) {
+            operator.await("/vms/" + vm, "ready", "true");
+            assertEquals("unflushed\n", operator.shell(vm, "cat /note"));
+            assertEquals(vm.equals("safe") ? "node-2" : "node-3", operator.of(vm, "host"));
+        }
+        assertFalse(operator.out("node ls").contains("drain"));
+        operator.out("deployment rm --force reboot");
     }
 
     @Test
@@ -181,7 +217,7 @@ class PortableUpkeepTest {
         operator.with(
                         "deploy",
                         "name: moving\nvms:\n- {" + VM.replace("prefer: {doomed: 'yes'}", "")
-                                + "name: cargo, command: [sh, -c, '" + COUNTS + "'],"
+                                + "name: cargo, " + FlushCounter.COMMAND + ","
                                 + " volumes: [{name: log, path: /data, size: 64MiB, durability: replicated}, {name: bulk, path: /bulk, size: 64MiB}]}")
                 .ok();
         operator.await("/vms/cargo", "ready", "true");
@@ -223,20 +259,5 @@ class PortableUpkeepTest {
         LocalCluster.await(host.name() + " has deleted the VM's files and volumes", Operator.LIMIT_MS, () -> Stream.of(
                         "volumes/log", "volumes/bulk", "vms/cargo")
                 .noneMatch(path -> Files.exists(host.data().resolve(path))));
-    }
-
-    private static List<String> numbers(Member host) {
-        String log = FileWork.done(() -> Files.exists(host.serialLog("db"))
-                ? Files.readString(host.serialLog("db"), StandardCharsets.ISO_8859_1)
-                : "");
-        return Pattern.compile("flushed ([0-9]+)\\s")
-                .matcher(log)
-                .results()
-                .map(found -> found.group(1))
-                .toList();
-    }
-
-    private static long flushed(Member host) {
-        return numbers(host).stream().mapToLong(Long::parseLong).max().orElse(0);
     }
 }

@@ -16,7 +16,6 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ShutdownEntry;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -46,13 +45,12 @@ public record HostDrains(Supplier<Member> node) {
                             : before.until(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));
                     DrainEntry drain = allowRestart ? timed.allowingRestart() : timed;
                     return new Change<>(
-                            List.of(picture.unchanged(Kind.HOSTS, host), picture.unchanged(Kind.DRAINS, host)),
+                            List.of(picture.unchanged(Kind.HOSTS, host), picture.unchanged(Kind.DRAINS, host), picture.unchanged(Kind.SHUTDOWNS, host)),
                             Stream.concat(
                                             Stream.of(Kind.DRAINS.put(host, drain)),
-                                            // The drain now outlasts a shutdown.
                                             picture.find(Kind.SHUTDOWNS, host).stream()
                                                     .map(entry -> Kind.SHUTDOWNS.put(
-                                                            host, new ShutdownEntry(false, entry.stopped()))))
+                                                            host, entry.withoutDrain())))
                                     .toList(),
                             name);
                 })

@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -41,7 +43,7 @@ import org.slf4j.LoggerFactory;
  * Prepares this host for a reboot or a power-off: it lets a drain move the running VMs away, and shuts the others down. It
  * also works without a majority. Internal: not part of the supported API.
  */
-public final class HostShutdown {
+public final class HostShutdown implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostShutdown.class);
 
     /** The part of the time, at most half of it, that is left for the guests to shut down. */
@@ -50,7 +52,10 @@ public final class HostShutdown {
     private static final Duration REQUEST_TIME = Duration.ofSeconds(10);
     private static final Duration KILL_TIME = Duration.ofSeconds(5);
 
+    private static final RetryPolicy CHECKS = RetryPolicy.everyMs(200);
+
     private final Member member;
+    private final Lane lane = Background.shared().lane("host-shutdown");
 
     /** Set once the VMs are being stopped. */
     private volatile boolean stopping;
@@ -79,45 +84,62 @@ public final class HostShutdown {
     public synchronized Nodes.Shutdown run(Duration time) {
         long endNs = System.nanoTime() + time.toNanos();
         Set<String> running = running().keySet();
-        boolean wasStopping = isUnderWay();
-        stopping = wasStopping;
-        if (record(false) && !wasStopping) {
-            RetryPolicy.POLL
-                    .within(time.minus(Collections.min(List.of(STOP_TIME, time.dividedBy(2)))))
+        if (isCancelled()) {
+            stopping = false;
+            recorded = false;
+        }
+        if (record(false) && !stopping) {
+            CHECKS.within(time.minus(Collections.min(List.of(STOP_TIME, time.dividedBy(2)))))
                     .await(() -> isCancelled() || !isDraining());
         }
         requireNotCancelled();
         stopping = true;
-        Set<String> stopped = new TreeSet<>();
-        RetryPolicy.POLL
-                .within(Duration.ofNanos(Math.max(0, endNs - System.nanoTime())))
-                .await(() -> isCancelled() || !askToStop(stopped));
+        GuestShutdowns guests = new GuestShutdowns(member);
+        CHECKS.within(Duration.ofNanos(Math.max(0, endNs - System.nanoTime()))).await(() -> {
+            Map<String, VmView> left = isCancelled() ? Map.of() : running();
+            left.values().forEach(view -> guests.ask(view, Duration.ofNanos(endNs - System.nanoTime())));
+            return left.isEmpty();
+        });
         requireNotCancelled();
-        Set<String> killed = new TreeSet<>(running().keySet());
-        killed.forEach(vm -> act(vm, HostActor.Verb.STOP));
-        if (!RetryPolicy.POLL.within(KILL_TIME).await(() -> running().isEmpty())) {
+        Set<String> killed = running().keySet();
+        killed.forEach(guests::kill);
+        boolean allStopped = CHECKS.within(KILL_TIME).await(() -> running().isEmpty());
+        boolean known = recordEventually();
+        requireNotCancelled();
+        if (!allStopped) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
                     "cannot stop VM " + String.join(", ", running().keySet()) + ": see 'stardust ps'");
         }
-        boolean known = record(true);
+        return outcome(running, guests.asked(), killed, known);
+    }
+
+    private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {
         Picture picture = member.catalog().now();
-        Predicate<String> isHere = vm -> picture.isOn(vm, self());
+        Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, self());
+        boolean failovers = known && member.registry().voters().size() >= Fence.LEAST_VOTERS;
         return new Nodes.Shutdown(
-                running.stream()
-                        .filter(vm -> picture.vms().containsKey(vm) && !isHere.test(vm))
+                running.stream().filter(moved).toList(),
+                asked.stream()
+                        .filter(vm -> !moved.test(vm) && !killed.contains(vm))
                         .toList(),
-                stopped.stream()
-                        .filter(vm -> isHere.test(vm) && !killed.contains(vm))
-                        .toList(),
-                List.copyOf(killed),
-                Stream.concat(stopped.stream(), killed.stream())
+                killed.stream().filter(moved.negate()).toList(),
+                Stream.concat(asked.stream(), killed.stream())
                         .distinct()
-                        .filter(vm -> known
-                                && isHere.test(vm)
-                                && FailoverPlan.losesNothing(picture.vms().get(vm))
-                                && member.registry().voters().size() >= Fence.LEAST_VOTERS)
+                        .sorted()
+                        .filter(vm -> failovers
+                                && picture.isOn(vm, self())
+                                && FailoverPlan.losesNothing(picture.vms().get(vm)))
                         .toList());
+    }
+
+    /** Records the end of the shutdown now, or when the majority returns: 'node ready' cancels only a recorded shutdown. */
+    private synchronized boolean recordEventually() {
+        boolean done = !isUnderWay() || record(running().isEmpty());
+        if (!done) {
+            lane.after(RetryPolicy.STEADY.delayMs(), this::recordEventually);
+        }
+        return done;
     }
 
     private void requireNotCancelled() {
@@ -129,19 +151,21 @@ public final class HostShutdown {
     /** Returns whether the cluster state now has the entry. */
     private boolean record(boolean stopped) {
         if (member.lacksMajority()) {
-            recorded &= !isCancelled();
             return false;
         }
+        List<String> sleeping = views().values().stream()
+                .filter(view -> view.in(VmState.SLEEPING))
+                .map(VmView::name)
+                .sorted()
+                .toList();
         try {
             member.catalog()
                     .change("recording the shutdown of this host", picture -> {
-                        if (stopped) {
-                            requireNotCancelled();
-                        }
+                        requireNotCancelled();
                         boolean drained = picture.find(Kind.DRAINS, self()).isPresent();
                         List<Op> ops = new ArrayList<>(List.of(Kind.SHUTDOWNS.put(
                                 self(),
-                                new ShutdownEntry(!drained || ShutdownEntry.ownsDrain(picture, self()), stopped))));
+                                new ShutdownEntry(!drained || ShutdownEntry.ownsDrain(picture, self()), stopped, sleeping))));
                         if (!drained) {
                             ops.add(Kind.DRAINS.put(self(), new DrainEntry(null)));
                         }
@@ -178,40 +202,6 @@ public final class HostShutdown {
                                 .contains(step.fate()));
     }
 
-    /** Asks each VM once to shut down, and returns whether any is left. */
-    private boolean askToStop(Set<String> asked) {
-        Map<String, VmView> running = running();
-        running.forEach((vm, view) -> {
-            // A VM that is stopping already keeps its own cause.
-            if (!view.in(VmState.STOPPING, VmState.INCOMING) && asked.add(vm)) {
-                boolean hasAgent = member.catalog()
-                        .now()
-                        .find(Kind.VMS, vm)
-                        .filter(entry -> entry.spec().linux() != null)
-                        .isPresent();
-                if (hasAgent || !view.in(VmState.RUNNING)) {
-                    act(vm, HostActor.Verb.END);
-                } else {
-                    act(vm, HostActor.Verb.POWER_BUTTON).thenAccept(reply -> {
-                        if (!reply.ok()) {
-                            act(vm, HostActor.Verb.END);
-                        }
-                    });
-                }
-            }
-        });
-        return !running.isEmpty();
-    }
-
-    private CompletionStage<VmReply> act(String vm, HostActor.Verb verb) {
-        boolean once =
-                member.catalog().now().find(Kind.VMS, vm).map(VmEntry::passing).isPresent();
-        StopCause cause =
-                once ? new StopCause(StopCause.Kind.REQUEST, StopCause.HOST_SHUTDOWN.text()) : StopCause.HOST_SHUTDOWN;
-        return member.hostDesk()
-                .tell(self(), vm, REQUEST_TIME, replyTo -> new HostActor.Act(vm, verb, null, cause, replyTo));
-    }
-
     /** A sleeping VM is on disk, and survives the reboot. */
     private Map<String, VmView> running() {
         Map<String, VmView> running = new TreeMap<>(views());
@@ -223,5 +213,10 @@ public final class HostShutdown {
 
     private Map<String, VmView> views() {
         return member.hostDesk().look(self()).toCompletableFuture().join();
+    }
+
+    @Override
+    public void close() {
+        lane.shutdownNow();
     }
 }

@@ -55,6 +55,7 @@ public final class Keepers implements AutoCloseable {
             fence.watch(() -> member.registry().voters().size());
             components.add(fence);
         }
+        components.add(member.shutdown());
         LargerDisks disks = new LargerDisks(() -> member);
         components.add(new Caretaker(
                 member.identity().hostId(),

@@ -84,7 +84,7 @@ record StateEntries(Map<String, String> values, long revision) {
 
     /**
      * Adds the hosts, deployments, VMs, volumes, persistent memory and key store entries of a newer state. Replica and
-     * migration entries come only from the newer state, and drains are dropped, because old ones would undo later
+     * migration entries come only from the newer state, and drains and shutdowns are dropped, because old ones would undo later
      * changes.
      */
     StateEntries withVmsOf(StateEntries newer) {
@@ -104,19 +104,19 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.SERVING,
                 Kind.MIGRATIONS);
         String subnet = Kind.SETTINGS.key(ClusterSetting.NETWORK_SUBNET.label()); // The newer addresses are in it.
-        return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
+        return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS, Kind.SHUTDOWNS)))
                 .with(newer, living)
                 .with(newer.without(key -> !key.equals(subnet)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(BucketState.PREFIX)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }
 
-    /** Adds the drains, labels, host removals and deployment revisions of a later state. */
+    /** Adds the drains, shutdowns, labels, host removals and deployment revisions of a later state. */
     StateEntries withUpkeepOf(StateEntries later) {
         // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
         return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
                         || later.has(Kind.HOSTS, Kind.LABELS, key))
-                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.LABELS, Kind.REMOVED));
+                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.SHUTDOWNS, Kind.LABELS, Kind.REMOVED));
     }
 
     /** Returns whether the key is of the kind {@code part}, and an {@code owner} entry of the same name exists. */

@@ -87,14 +87,19 @@ public final class FailoverPlan {
         return steps;
     }
 
+    /** A host that is shut down returns with its disks, so only the VMs that lose nothing leave it. */
     private static boolean isDown(Picture picture, String vm, Placement place) {
-        boolean stopped = ShutdownEntry.hasStoppedVms(picture, place.host())
+        ShutdownEntry shutdown = picture.find(Kind.SHUTDOWNS, place.host()).orElse(null);
+        boolean stopped = shutdown != null && shutdown.stopped()
                 ? !picture.living().contains(place.host())
-                        && picture.find(Kind.VMS, vm)
-                                .filter(FailoverPlan::losesNothing)
-                                .isPresent()
                 : picture.hasKilled(place.host(), vm);
-        return stopped && picture.isAt(vm, place.host(), place.epoch());
+        return stopped
+                && picture.isAt(vm, place.host(), place.epoch())
+                && (shutdown == null
+                        || (!shutdown.sleeping().contains(vm)
+                                && picture.find(Kind.VMS, vm)
+                                        .filter(FailoverPlan::losesNothing)
+                                        .isPresent()));
     }
 
     /** Whether a VM fails over with all the data that it has flushed. Internal: not part of the supported API. */
@@ -139,9 +144,8 @@ public final class FailoverPlan {
         if (migrates || picture.mayRunAhead(vm)) {
             return waits(vm, from, "its migration must be cancelled first");
         }
-        if (entry.spec().extras().replicatesDisks()
-                && ShutdownEntry.hasStoppedVms(picture, from.host())
-                && DiskReplicas.of(picture, entry).isEmpty()) {
+        boolean shutDown = picture.find(Kind.SHUTDOWNS, from.host()).isPresent();
+        if (shutDown && !DiskReplicas.of(picture, entry).keySet().containsAll(DiskReplicas.disksOf(entry.spec()))) {
             return waits(vm, from, "its disks have no replica yet");
         }
         Optional<String> bound = volumeObstacle(picture, entry);
@@ -149,7 +153,7 @@ public final class FailoverPlan {
             return waits(vm, from, bound.get());
         }
         String died = "its host " + picture.hostName(from.host())
-                + (ShutdownEntry.hasStoppedVms(picture, from.host()) ? " was shut down" : " died")
+                + (shutDown ? " was shut down" : " died")
                 + "; it was restarted from ";
         if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
             VmEntry next = restarted(entry);

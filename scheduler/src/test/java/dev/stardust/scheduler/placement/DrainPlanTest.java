@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.vm.catalog.ShutdownEntry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -95,6 +96,30 @@ final class DrainPlanTest {
 
     private static List<Fate> fates(DrainPlan plan) {
         return plan.vms().stream().map(DrainPlan.Step::fate).toList();
+    }
+
+    @Test
+    void theDrainOfAShutdownMovesOnlyVmsThatRun() {
+        Op shutdown = Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, false, List.of()));
+        Picture picture = picture(shutdown, Kind.DRAINS.put("source", new DrainEntry(null)));
+        Map.of("running", Fate.QUEUED, "stopped", Fate.RESTS, "sleeping", Fate.RESTS)
+                .forEach((state, fate) -> assertEquals(
+                        fate,
+                        DrainPlan.of(picture, "source", Map.of("web", view("web", state)), 1)
+                                .get(0)
+                                .fate(),
+                        state));
+        assertEquals(
+                List.of(),
+                plan(picture(sharingAVolume(shutdown)), new DrainEntry(null), "stopped", "stopped")
+                        .volumes());
+    }
+
+    @Test
+    void aDrainByTheUserMovesStoppedVmsDuringAShutdown() {
+        assertEquals(
+                Fate.QUEUED,
+                fateOfStoppedVm(true, Kind.SHUTDOWNS.put("source", new ShutdownEntry(false, true, List.of()))));
     }
 
     @Test

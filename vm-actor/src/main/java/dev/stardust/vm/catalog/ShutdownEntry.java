@@ -9,10 +9,16 @@ import java.util.List;
  *
  * @param ownsDrain whether the host is drained only for the shutdown. Such a drain moves only running VMs, and ends with it
  * @param stopped whether all VMs on the host have stopped, and none can start
+ * @param sleeping the VMs whose memory is on the host's disk. A failover would lose it
  */
-public record ShutdownEntry(boolean ownsDrain, boolean stopped) {
-    public static boolean hasStoppedVms(Picture picture, String host) {
-        return picture.find(Kind.SHUTDOWNS, host).filter(ShutdownEntry::stopped).isPresent();
+public record ShutdownEntry(boolean ownsDrain, boolean stopped, List<String> sleeping) {
+    public ShutdownEntry {
+        sleeping = sleeping == null ? List.of() : List.copyOf(sleeping);
+    }
+
+    /** Returns this entry for a host that the user has drained. That drain outlasts the shutdown. */
+    public ShutdownEntry withoutDrain() {
+        return new ShutdownEntry(false, stopped, sleeping);
     }
 
     public static boolean ownsDrain(Picture picture, String host) {

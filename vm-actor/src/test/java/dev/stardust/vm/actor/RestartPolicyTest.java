@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -43,6 +45,20 @@ class RestartPolicyTest {
     void aDrainDoesNotCountAsAStopByTheUser() {
         VmRecord drained = DONE.withRestartState(BOOT, 0).withStopCause(StopCause.drainOf("a"));
         assertEquals(List.of(Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS), startedBy(drained));
+    }
+
+    @Test
+    void aVmThatWasStoppedForAHostShutdownStartsUnderEveryPolicy() {
+        for (String boot : List.of(BOOT, "an earlier boot")) {
+            VmRecord stopped = DONE.withRestartState(boot, 0).withStopCause(StopCause.HOST_SHUTDOWN);
+            assertEquals(List.of(Rules.Restart.values()), startedBy(stopped));
+        }
+    }
+
+    @Test
+    void aStopByTheUserOutlastsAHostShutdown() {
+        assertTrue(StopCause.requestedBy("alice").outlasts(StopCause.HOST_SHUTDOWN));
+        assertFalse(StopCause.HOST_SHUTDOWN.outlasts(StopCause.requestedBy("alice")));
     }
 
     @Test

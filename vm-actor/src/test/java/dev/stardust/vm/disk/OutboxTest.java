@@ -1,5 +1,7 @@
 package dev.stardust.vm.disk;
 
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -71,6 +73,15 @@ class OutboxTest {
             outbox.zero(0, BYTES);
             assertEquals(List.of(Outbox.EVENT), events);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"delta, outbox", "disk0.delta, outbox-disk0", "disk12.delta, outbox-disk12"})
+    void eachDiskOfADirectoryHasItsOwnFile(String delta, String outbox) {
+        Path directory = Path.of("vms", "web.1");
+        assertEquals(directory.resolve(outbox), Outbox.of(directory.resolve(delta)));
+        assertEquals(directory.resolve(delta), Outbox.deltaOf(directory.resolve(outbox)));
+        assertEquals(directory.resolve(delta), Outbox.deltaOf(directory.resolve(outbox + ".new")));
     }
 
     @Test

@@ -1,0 +1,248 @@
+package dev.stardust.chaos.linux;
+
+import java.util.ArrayList;
+import dev.stardust.chaos.External;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import dev.stardust.chaos.Cli;
+import java.util.concurrent.FutureTask;
+import java.util.Map;
+import dev.stardust.chaos.Operator;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.Tag;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+/** Combines {@code node shutdown} with other features and with failures. {@code PortableUpkeepTest} has its main path. */
+@Tag("soak")
+@Tag("linux-portable")
+@Timeout(600)
+class HostShutdownTest {
+    /** On QEMU the test guest has a power button, and ignores it. */
+    private static final String RUN_DEAF = "run -d -m 32MiB --hypervisor qemu --args rate_mibs=0 --name deaf --host ";
+
+    private static final String BOUND = ThreeHosts.VM + "restart: always, command: [sleep, '1000'], placement: {require: {fit: 'yes'}}, ";
+
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    private static ThreeHosts hosts;
+    private static Operator user;
+    private static Operator third;
+
+    @BeforeAll
+    static void start() throws Exception {
+        hosts = ThreeHosts.start(directory);
+        user = hosts.user();
+        third = user.at("node-3");
+        user.out("node label node-3 fit=yes");
+    }
+
+    @AfterEach
+    void clear() throws Exception {
+        hosts.startAll();
+        for (Member host : hosts.nodes().members()) {
+            user.out("node ready " + host.name());
+        }
+        user.out("node label node-2 fit=");
+        hosts.removeVms();
+    }
+
+    @AfterAll
+    static void end() {
+        if (hosts != null) {
+            hosts.close();
+        }
+    }
+
+    private static void run(String vm, String options) throws Exception {
+        user.out(ThreeHosts.RUN + options + " --name " + vm + " busybox sleep 1000");
+        write(vm);
+    }
+
+    private static void write(String vm) throws Exception {
+        hosts.awaitReady(vm);
+        user.shell(vm, "echo unflushed >/note; touch /dev/mark");
+    }
+
+    private static void assertKeptItsData(String... vms) throws Exception {
+        for (String vm : vms) {
+            hosts.awaitReady(vm);
+            assertEquals("unflushed\n", user.shell(vm, "cat /note"));
+        }
+    }
+
+    /** Deploys VMs that only node-3 can run, until another host gets its label. */
+    private static void deployBound(Map<String, String> durabilities) throws Exception {
+        user.with(
+                        "deploy",
+                        durabilities.entrySet().stream()
+                                .map(vm -> "- {" + BOUND + "name: " + vm.getKey() + ", durability: " + vm.getValue() + "}\n")
+                                .collect(Collectors.joining("", "name: app\nvms:\n", "")))
+                .ok();
+        for (String vm : durabilities.keySet()) {
+            write(vm);
+            user.await("/vms/" + vm + "/explanation", "death", "no other host can take it right now");
+        }
+    }
+
+    private static boolean isDrained() throws Exception {
+        return user.out("node ls").matches("(?s).*\nnode-3 [^\n]*drain.*");
+    }
+
+    private static FutureTask<Cli.Answer> inBackground(Operator operator, String command) {
+        FutureTask<Cli.Answer> task = new FutureTask<>(() -> operator.type(command));
+        new Thread(task).start();
+        return task;
+    }
+
+    @Test
+    void aKilledNodeKeepsItsSleepingVmAndItsLocalDisks() throws Exception {
+        deployBound(Map.of("safe", "replicated", "asleep", "replicated", "local", "local"));
+        user.out("sleep asleep");
+        assertEquals("shut down: local, safe\nwill fail over: safe\nno VM runs on this host\n", third.out("node shutdown"));
+        user.type("wake asleep").refused(6, "its host is shutting down");
+        user.out("node label node-2 fit=yes");
+        LocalCluster.killHost(third.at());
+        user.await("/vms/safe", "host", "node-2");
+        assertKeptItsData("safe");
+        hosts.startAll();
+        user.out("wake asleep");
+        assertKeptItsData("asleep", "local");
+        user.shell("asleep", "test -e /dev/mark");
+        assertEquals(List.of(third.at(), third.at()), List.of(hosts.hostOf("asleep"), hosts.hostOf("local")));
+    }
+
+    @Test
+    void readyStartsTheStoppedVmsButNoneThatTheUserStoppedOrThatHadRm() throws Exception {
+        run("paused", "--host node-3");
+        run("once", "--host node-3 --rm");
+        run("unwanted", "--host node-3");
+        user.out(RUN_DEAF + "node-3");
+        user.out("pause paused");
+        assertEquals(
+                "shut down: once, paused, unwanted\nkilled after the timeout: deaf\nno VM runs on this host\n",
+                third.out("node shutdown --timeout 20s"));
+        assertTrue(user.of("paused", "reason").contains("its host was shut down"), user.of("paused", "reason"));
+        assertEquals("no VM runs on this host\n", third.out("node shutdown"));
+        user.out("stop unwanted");
+        user.out("node ready node-3");
+        assertKeptItsData("paused");
+        user.await("/vms/deaf", "state", "running");
+        assertEquals("stopped", user.of("unwanted", "state"));
+        user.type("inspect once").refused(3, "once");
+    }
+
+    @Test
+    void aDrainByTheUserOutlastsTheReboot() throws Exception {
+        run("pinned", "--host node-3");
+        user.out("drain node-3");
+        third.out("node shutdown");
+        Operator.stopNode(third.at());
+        hosts.startAll();
+        assertKeptItsData("pinned");
+        assertTrue(isDrained());
+    }
+
+    @Test
+    void anInterruptedCommandContinuesUntilReadyCancelsIt() throws Exception {
+        run("pinned", "--host node-3");
+        user.out(RUN_DEAF + "node-3");
+        ProcessBuilder command = new ProcessBuilder(Cli.command(List.of(), "node", "shutdown"));
+        command.environment().putAll(Cli.of(hosts.nodes(), third.at()).environment());
+        Process interrupted = command.start();
+        try {
+            user.await("/vms/pinned", "reason", "a restart follows");
+        } finally {
+            External.kill(interrupted);
+        }
+        user.type("start pinned").refused(6, "its host is shutting down");
+        user.out("node ready node-3");
+        assertKeptItsData("pinned");
+        assertFalse(isDrained());
+
+        FutureTask<Cli.Answer> cancelled = inBackground(third, "node shutdown");
+        user.await("/vms/pinned", "reason", "a restart follows");
+        user.out("node ready node-3");
+        cancelled.get().refused(4, "cancelled with 'stardust node ready'");
+        assertKeptItsData("pinned");
+        assertEquals("running", user.of("deaf", "state"));
+    }
+
+    @Test
+    void aMigrationThatIsTooSlowIsCancelledForACleanShutdown() throws Exception {
+        user.out("drain node-1");
+        user.out("drain node-2");
+        run("slow", "--restart never");
+        user.out("node ready node-2");
+        FutureTask<Cli.Answer> migration = inBackground(user, "migrate slow --bandwidth 1MiB/s");
+        user.await("/vms/slow", "state", "outgoing");
+        user.out("drain node-2");
+        assertEquals("shut down: slow\nno VM runs on this host\n", third.out("node shutdown --timeout 20s"));
+        assertTrue(migration.get().err().contains("cancelled"));
+        user.out("node ready node-3");
+        assertKeptItsData("slow");
+    }
+
+    @Test
+    void aShutdownWithoutAMajorityCanBeCancelledWhenTheMajorityReturns() throws Exception {
+        run("pinned", "--host node-3");
+        LocalCluster.killHost(user.at());
+        LocalCluster.killHost(user.at("node-2").at());
+        assertEquals("shut down: pinned\nno VM runs on this host\n", third.out("node shutdown"));
+        hosts.startAll();
+        user.await("/nodes/node-3", "", "drained");
+        user.out("node ready node-3");
+        assertKeptItsData("pinned");
+    }
+
+    @Test
+    void allHostsShutDownAtOnceAndNoVmLosesData() throws Exception {
+        run("safe", "--restart always --durability replicated");
+        run("local", "--restart always");
+        run("plain", "--restart never");
+        List<FutureTask<Void>> reboots = new ArrayList<>();
+        for (Member host : hosts.nodes().members()) {
+            reboots.add(new FutureTask<>(() -> {
+                user.at(host.name()).out("node shutdown --timeout 100s");
+                Operator.stopNode(host);
+                LocalCluster.killHost(host);
+                return null;
+            }));
+        }
+        reboots.forEach(reboot -> new Thread(reboot).start());
+        for (FutureTask<Void> reboot : reboots) {
+            reboot.get();
+        }
+        hosts.startAll();
+        assertKeptItsData("safe", "local", "plain");
+        assertFalse(user.out("node ls").contains("drain"));
+    }
+
+    @Test
+    void aSingleHostStartsItsVmsAgain(@TempDir Path own) throws Exception {
+        try (LocalCluster nodes = new LocalCluster(own)) {
+            Operator alone = new Operator(nodes, nodes.add(1, LocalCluster.freePortBase(1)));
+            nodes.form(Operator.LIMIT_MS);
+            alone.out("run -d -m 32MiB --args rate_mibs=0 --name only");
+            alone.type("node shutdown --timeout 0s").refused(2, "timeout");
+            assertTrue(alone.out("node shutdown --timeout 2s").endsWith(": only\nno VM runs on this host\n"));
+            Operator.stopNode(alone.at());
+            LocalCluster.killHost(alone.at());
+            alone.startNode(alone.at());
+            alone.await("/vms/only", "state", "running");
+            alone.out("run -d -m 32MiB --args rate_mibs=0 --name later");
+        }
+    }
+}

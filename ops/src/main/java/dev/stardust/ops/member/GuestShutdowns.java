@@ -1,0 +1,96 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.VmEntry;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Stops this host's guests for one {@link HostShutdown}. */
+final class GuestShutdowns {
+    private static final Duration REQUEST_TIME = Duration.ofSeconds(10);
+
+    private final Member member;
+    private final Set<String> asked = new TreeSet<>();
+
+    /** The VMs with a request that is under way or has succeeded. */
+    private final Set<String> served = ConcurrentHashMap.newKeySet();
+
+    GuestShutdowns(Member member) {
+        this.member = member;
+    }
+
+    /** Returns the VMs that were asked to shut down. */
+    Set<String> asked() {
+        return asked;
+    }
+
+    /** Asks a guest to shut down, unless it is doing so. The caller repeats this, because a busy VM refuses the request. */
+    void ask(VmView view, Duration timeLeft) {
+        String vm = view.name();
+        if (view.in(VmState.OUTGOING)) {
+            var unused = member.hosts()
+                    .<Migrations.Command, Migrations.Answer>ask(
+                            self(),
+                            Migrations.NAME,
+                            REQUEST_TIME,
+                            "cancelling the migration",
+                            replyTo -> new Migrations.Cancel(vm, replyTo));
+            return;
+        }
+        // A VM that is stopping already keeps its own cause.
+        if (view.in(VmState.STOPPING, VmState.INCOMING) || !served.add(vm)) {
+            return;
+        }
+        asked.add(vm);
+        boolean hasAgent = entry(vm).filter(entry -> entry.spec().linux() != null).isPresent();
+        CompletionStage<VmReply> reply = hasAgent || view.in(VmState.STARTING)
+                ? act(vm, HostActor.Verb.END, null)
+                : pressPowerButton(vm, timeLeft);
+        reply.whenComplete((answer, failure) -> {
+            if (failure != null || !answer.ok()) {
+                served.remove(vm);
+            }
+        });
+    }
+
+    /** The host forgets the cause of the stop if the guest takes longer than the time in the request. */
+    private CompletionStage<VmReply> pressPowerButton(String vm, Duration timeLeft) {
+        return act(vm, HostActor.Verb.POWER_BUTTON, (int) timeLeft.toSeconds())
+                .thenCompose(reply -> reply.ok() || reply.code() == ErrorCode.CONFLICT
+                        ? CompletableFuture.completedStage(reply)
+                        : act(vm, HostActor.Verb.END, null));
+    }
+
+    void kill(String vm) {
+        var unused = act(vm, HostActor.Verb.STOP, null);
+    }
+
+    private CompletionStage<VmReply> act(String vm, HostActor.Verb verb, Integer patienceS) {
+        // A VM that was started with --rm is removed, and does not start again.
+        StopCause cause = entry(vm).map(VmEntry::passing).isPresent()
+                ? new StopCause(StopCause.Kind.REQUEST, StopCause.HOST_SHUTDOWN.text())
+                : StopCause.HOST_SHUTDOWN;
+        return member.hostDesk()
+                .tell(self(), vm, REQUEST_TIME, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo));
+    }
+
+    private Optional<VmEntry> entry(String vm) {
+        return member.catalog().now().find(Kind.VMS, vm);
+    }
+
+    private String self() {
+        return member.identity().hostId();
+    }
+}

@@ -1,0 +1,116 @@
+package dev.stardust.scheduler.placement;
+
+import dev.stardust.cluster.registry.Change;
+import java.util.stream.Collectors;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Instant;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.Map;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.catalog.DiskReplicas;
+import java.util.ArrayList;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.DiskLimit;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.ShutdownEntry;
+import org.junit.jupiter.api.Test;
+import java.util.Set;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Placement;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
+import java.util.List;
+
+/** Tests which VMs {@link FailoverPlan} takes from a host that was shut down. */
+final class ShutdownFailoverTest {
+    private static final Placement PLACE = new Placement("source", 1);
+    private static final String MANIFEST = "ab".repeat(32);
+    private static final Op STOPPED = shutdown(true);
+    private static final ResolvedSpec REPLICATED = spec("replicated", false, "replicated");
+
+    private static Op shutdown(boolean stopped, String... sleeping) {
+        return Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, stopped, List.of(sleeping)));
+    }
+
+    private static ResolvedSpec spec(String name, boolean readOnly, String durability) {
+        List<ResolvedSpec.Disk> disks = List.of(new ResolvedSpec.Disk(MANIFEST, readOnly, DiskLimit.NONE));
+        Extras extras = Extras.builder().durability(durability).build();
+        return new ResolvedSpec(name, 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), extras, null, null, null, false, "");
+    }
+
+    private static RegistryState state(Op... changes) {
+        List<Op> ops = new ArrayList<>(List.of(
+                host("source"),
+                host("target"),
+                Kind.ALIVE.put("target", "boot"),
+                Kind.REPLICAS.put(DiskReplicas.name(REPLICATED, 0), ReplicaEntry.of("source", MANIFEST))));
+        Rules always = new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+        for (ResolvedSpec vm : List.of(REPLICATED, spec("local", false, null), spec("read-only", true, null))) {
+            ops.add(Kind.VMS.put(vm.name(), new VmEntry(vm, "", "", null, null).under(always)));
+            ops.add(Kind.PLACEMENTS.put(vm.name(), PLACE));
+            ops.add(Kind.GUARDS.put(vm.name(), new GuardEntry(PLACE, false)));
+        }
+        return RegistryState.EMPTY
+                .apply(1, 1, new Txn("all", List.of(), ops))
+                .state()
+                .apply(1, 2, new Txn("changes", List.of(), List.of(changes)))
+                .state();
+    }
+
+    private static Op host(String name) {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 4096, 2, null, false, 2, true, HostEntry.LEVEL));
+    }
+
+    private static Set<String> failingOver(Op... changes) {
+        return FailoverPlan.of(Picture.of(state(changes)), Instant.EPOCH).stream()
+                .filter(step -> step.to().equals("target"))
+                .map(FailoverPlan.Step::vm)
+                .collect(Collectors.toSet());
+    }
+
+    @Test
+    void onlyVmsThatLoseNothingFailOverAndOnlyAfterTheNodeHasStopped() {
+        assertEquals(Set.of(), failingOver(STOPPED, Kind.ALIVE.put("source", "boot")));
+        assertEquals(Set.of("replicated", "read-only"), failingOver(STOPPED));
+        assertEquals(Set.of("replicated", "read-only", "local"), failingOver(Kind.FENCED.put("source", true)));
+    }
+
+    @Test
+    void aHostThatDiesDuringItsShutdownMustBeFencedAndKeepsItsLocalDisks() {
+        assertEquals(Set.of(), failingOver(shutdown(false)));
+        assertEquals(Set.of("replicated", "read-only"), failingOver(shutdown(false), Kind.FENCED.put("source", true)));
+    }
+
+    @Test
+    void aSleepingVmStaysWithItsMemory() {
+        assertEquals(Set.of("read-only"), failingOver(shutdown(true, "replicated")));
+    }
+
+    @Test
+    void aVmWithoutAReplicaStaysWithItsDisks() {
+        assertEquals(Set.of("read-only"), failingOver(STOPPED, Kind.REPLICAS.delete(DiskReplicas.name(REPLICATED, 0))));
+    }
+
+    @Test
+    void cancellingTheShutdownStopsAPlannedFailover() {
+        Picture picture = Picture.of(state(STOPPED));
+        Change<?> failover = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), 1);
+        RegistryState cancelled = state(STOPPED)
+                .apply(1, 3, new Txn("ready", List.of(), List.of(Kind.SHUTDOWNS.delete("source"))))
+                .state();
+        Txn txn = new Txn("failover", failover.when(), failover.then());
+        assertFalse(Picture.of(state(STOPPED).apply(1, 4, txn).state()).isOn("replicated", "source"));
+        assertFalse(Picture.of(cancelled.apply(1, 4, txn).state()).isOn("replicated", "target"));
+    }
+}
