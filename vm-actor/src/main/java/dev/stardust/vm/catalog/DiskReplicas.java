@@ -20,8 +20,9 @@ public final class DiskReplicas {
     private DiskReplicas() {}
 
     public static String name(ResolvedSpec vm, int disk) {
+        String image = vm.disks().get(disk).origin();
         return prefixOf(vm.name()) + Objects.requireNonNullElse(vm.id(), "") + "/" + disk + "/"
-                + vm.disks().get(disk).origin().substring(0, IMAGE_DIGITS);
+                + image.substring(0, Math.min(IMAGE_DIGITS, image.length()));
     }
 
     /** Returns the start of the names of a VM's replicas. */

@@ -31,7 +31,7 @@ class DurabilityFieldTest {
                     """
             image: a, durability: safe                                                | local or replicated
             durability: replicated                                                    | it has no writable one
-            disks: [{image: a, readOnly: true}], durability: replicated               | it has no writable one
+            disks: [{image: a, readonly: true}], durability: replicated               | it has no writable one
             image: a, durability: replicated, restart: always, restartFrom: snapshot  | remove 'restartFrom'
             """)
     void invalidCombinationsAreRejected(String fields, String expected) {
