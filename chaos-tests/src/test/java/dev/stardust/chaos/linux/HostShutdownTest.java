@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import java.util.stream.StreamSupport;
 import java.util.ArrayList;
 import dev.stardust.chaos.External;
 import java.util.List;
@@ -30,7 +31,7 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 @Timeout(600)
 class HostShutdownTest {
     /** On QEMU the test guest has a power button, and ignores it. */
-    private static final String RUN_DEAF = "run -d -m 32MiB --hypervisor qemu --args rate_mibs=0 --name deaf --host ";
+    private static final String RUN_DEAF = "run -d -m 32MiB --hypervisor qemu --args rate_mibs=0 --name deaf";
 
     private static final String BOUND = ThreeHosts.VM + "restart: always, command: [sleep, '1000'], placement: {require: {fit: 'yes'}}, ";
 
@@ -97,8 +98,16 @@ class HostShutdownTest {
         }
     }
 
-    private static boolean isDrained() throws Exception {
-        return user.out("node ls").matches("(?s).*\nnode-3 [^\n]*drain.*");
+    /** Makes new VMs run on node-3, and keeps them there. */
+    private static void closeOtherHosts() throws Exception {
+        user.out("drain node-1");
+        user.out("drain node-2");
+    }
+
+    private static boolean isDrained() {
+        return StreamSupport.stream(user.get("/nodes").spliterator(), false)
+                .anyMatch(host -> host.path("name").asText().equals("node-3")
+                        && host.path("reason").asText().contains("drain"));
     }
 
     private static FutureTask<Cli.Answer> inBackground(Operator operator, String command) {
@@ -126,10 +135,11 @@ class HostShutdownTest {
 
     @Test
     void readyStartsTheStoppedVmsButNoneThatTheUserStoppedOrThatHadRm() throws Exception {
-        run("paused", "--host node-3");
-        run("once", "--host node-3 --rm");
-        run("unwanted", "--host node-3");
-        user.out(RUN_DEAF + "node-3");
+        closeOtherHosts();
+        run("paused", "--restart never");
+        run("once", "--rm");
+        run("unwanted", "--restart always");
+        user.out(RUN_DEAF);
         user.out("pause paused");
         assertEquals(
                 "shut down: once, paused, unwanted\nkilled after the timeout: deaf\nno VM runs on this host\n",
@@ -146,50 +156,52 @@ class HostShutdownTest {
 
     @Test
     void aDrainByTheUserOutlastsTheReboot() throws Exception {
-        run("pinned", "--host node-3");
+        closeOtherHosts();
+        run("plain", "--restart never");
         user.out("drain node-3");
         third.out("node shutdown");
         Operator.stopNode(third.at());
         hosts.startAll();
-        assertKeptItsData("pinned");
+        assertKeptItsData("plain");
         assertTrue(isDrained());
     }
 
     @Test
     void anInterruptedCommandContinuesUntilReadyCancelsIt() throws Exception {
-        run("pinned", "--host node-3");
-        user.out(RUN_DEAF + "node-3");
+        closeOtherHosts();
+        run("plain", "--restart never");
+        user.out(RUN_DEAF);
         ProcessBuilder command = new ProcessBuilder(Cli.command(List.of(), "node", "shutdown"));
         command.environment().putAll(Cli.of(hosts.nodes(), third.at()).environment());
         Process interrupted = command.start();
         try {
-            user.await("/vms/pinned", "reason", "a restart follows");
+            user.await("/vms/plain", "reason", "a restart follows");
         } finally {
             External.kill(interrupted);
         }
-        user.type("start pinned").refused(6, "its host is shutting down");
+        user.type("start plain").refused(6, "its host is shutting down");
         user.out("node ready node-3");
-        assertKeptItsData("pinned");
+        assertKeptItsData("plain");
         assertFalse(isDrained());
 
         FutureTask<Cli.Answer> cancelled = inBackground(third, "node shutdown");
-        user.await("/vms/pinned", "reason", "a restart follows");
+        user.await("/vms/plain", "reason", "a restart follows");
         user.out("node ready node-3");
         cancelled.get().refused(4, "cancelled with 'stardust node ready'");
-        assertKeptItsData("pinned");
+        assertKeptItsData("plain");
         assertEquals("running", user.of("deaf", "state"));
     }
 
     @Test
     void aMigrationThatIsTooSlowIsCancelledForACleanShutdown() throws Exception {
-        user.out("drain node-1");
-        user.out("drain node-2");
+        closeOtherHosts();
         run("slow", "--restart never");
+        user.shell("slow", "head -c 40000000 /dev/urandom >/dev/noise"); // The migration then needs over 38 s.
         user.out("node ready node-2");
         FutureTask<Cli.Answer> migration = inBackground(user, "migrate slow --bandwidth 1MiB/s");
         user.await("/vms/slow", "state", "outgoing");
         user.out("drain node-2");
-        assertEquals("shut down: slow\nno VM runs on this host\n", third.out("node shutdown --timeout 20s"));
+        assertEquals("shut down: slow\nno VM runs on this host\n", third.out("node shutdown --timeout 30s"));
         assertTrue(migration.get().err().contains("cancelled"));
         user.out("node ready node-3");
         assertKeptItsData("slow");
@@ -197,14 +209,15 @@ class HostShutdownTest {
 
     @Test
     void aShutdownWithoutAMajorityCanBeCancelledWhenTheMajorityReturns() throws Exception {
-        run("pinned", "--host node-3");
+        closeOtherHosts();
+        run("plain", "--restart never");
         LocalCluster.killHost(user.at());
         LocalCluster.killHost(user.at("node-2").at());
-        assertEquals("shut down: pinned\nno VM runs on this host\n", third.out("node shutdown"));
+        assertEquals("shut down: plain\nno VM runs on this host\n", third.out("node shutdown"));
         hosts.startAll();
-        user.await("/nodes/node-3", "", "drained");
+        LocalCluster.await("node-3 has recorded its shutdown", Operator.LIMIT_MS, HostShutdownTest::isDrained);
         user.out("node ready node-3");
-        assertKeptItsData("pinned");
+        assertKeptItsData("plain");
     }
 
     @Test

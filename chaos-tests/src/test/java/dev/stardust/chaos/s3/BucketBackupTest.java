@@ -192,7 +192,7 @@ class BucketBackupTest {
         try (BucketCluster cluster = new BucketCluster(directory.resolve("one"), 1)) {
             cluster.out("image import --name app " + DaxImage.write(directory, 1));
             cluster.out(
-                    "run -d --name db --runtime container --net none -m 32MiB --secret k=" + secret + " app sleep 999");
+                    "run -d --name db --runtime container --net none -m 32MiB --durability replicated --secret k=" + secret + " app sleep 999");
             cluster.operator.shell("db", "echo unflushed >/file");
             cluster.out("pause db");
             cluster.out("cluster backup --to " + url);
@@ -208,6 +208,7 @@ class BucketBackupTest {
             Files.writeString(secret, "hush");
             cluster.out("cluster restore --yes --from " + url);
             assertEquals("unflushed\nhush", cluster.operator.shell("db", "cat /file /run/secrets/k"));
+            assertTrue(cluster.out("inspect db").contains("replicated"));
             cluster.out("rm --force db");
         }
     }
