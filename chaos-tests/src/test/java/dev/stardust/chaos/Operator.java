@@ -1,10 +1,10 @@
 package dev.stardust.chaos;
 
-import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 

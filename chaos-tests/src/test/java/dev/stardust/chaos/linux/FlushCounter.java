@@ -44,6 +44,9 @@ record FlushCounter(Operator operator, String vm) {
         String log = FileWork.done(() -> Files.exists(host.serialLog(vm))
                 ? Files.readString(host.serialLog(vm), StandardCharsets.ISO_8859_1)
                 : "");
-        return FLUSHED.matcher(log).results().map(found -> Long.valueOf(found.group(1))).toList();
+        return FLUSHED.matcher(log)
+                .results()
+                .map(found -> Long.valueOf(found.group(1)))
+                .toList();
     }
 }

@@ -1,29 +1,29 @@
 package dev.stardust.chaos.linux;
 
-import java.util.stream.StreamSupport;
-import java.util.ArrayList;
-import dev.stardust.chaos.External;
-import java.util.List;
-import java.util.stream.Collectors;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.junit.jupiter.api.io.TempDir;
-import dev.stardust.chaos.Cli;
-import java.util.concurrent.FutureTask;
-import java.util.Map;
-import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
+import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Combines {@code node shutdown} with other features and with failures. {@code PortableUpkeepTest} has its main path. */
 @Tag("soak")
@@ -33,7 +33,8 @@ class HostShutdownTest {
     /** On QEMU the test guest has a power button, and ignores it. */
     private static final String RUN_DEAF = "run -d -m 32MiB --hypervisor qemu --args rate_mibs=0 --name deaf";
 
-    private static final String BOUND = ThreeHosts.VM + "restart: always, command: [sleep, '1000'], placement: {require: {fit: 'yes'}}, ";
+    private static final String BOUND =
+            ThreeHosts.VM + "restart: always, command: [sleep, '1000'], placement: {require: {fit: 'yes'}}, ";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
@@ -89,7 +90,8 @@ class HostShutdownTest {
         user.with(
                         "deploy",
                         durabilities.entrySet().stream()
-                                .map(vm -> "- {" + BOUND + "name: " + vm.getKey() + ", durability: " + vm.getValue() + "}\n")
+                                .map(vm -> "- {" + BOUND + "name: " + vm.getKey() + ", durability: " + vm.getValue()
+                                        + "}\n")
                                 .collect(Collectors.joining("", "name: app\nvms:\n", "")))
                 .ok();
         for (String vm : durabilities.keySet()) {
@@ -120,7 +122,8 @@ class HostShutdownTest {
     void aKilledNodeKeepsItsSleepingVmAndItsLocalDisks() throws Exception {
         deployBound(Map.of("safe", "replicated", "asleep", "replicated", "local", "local"));
         user.out("sleep asleep");
-        assertEquals("shut down: local, safe\nwill fail over: safe\nno VM runs on this host\n", third.out("node shutdown"));
+        assertEquals(
+                "shut down: local, safe\nwill fail over: safe\nno VM runs on this host\n", third.out("node shutdown"));
         user.type("wake asleep").refused(6, "its host is shutting down");
         user.out("node label node-2 fit=yes");
         LocalCluster.killHost(third.at());

@@ -8,13 +8,10 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.member.FileWork;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.FutureTask;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -125,7 +122,8 @@ class PortableUpkeepTest {
                         "deploy",
                         "name: data\nvms:\n- {" + VM + "name: db, restart: always, " + FlushCounter.COMMAND + ","
                                 + " volumes: [{name: rows, path: /data}]}\n"
-                                + "- {" + VM + "name: root, restart: always, durability: replicated, " + FlushCounter.COMMAND + "}\n"
+                                + "- {" + VM + "name: root, restart: always, durability: replicated, "
+                                + FlushCounter.COMMAND + "}\n"
                                 + "- {" + VM
                                 + "name: pet, restart: always, restartFrom: snapshot, snapshots: {every: 1h},"
                                 + " command: [sh, -c, 'echo born >>/data/lives; sync; exec sleep 1000'], volumes: [{name: own, path: /data, size: 64MiB}]}")
@@ -164,11 +162,13 @@ class PortableUpkeepTest {
 
     @Test
     void hostShutdownMovesVmsOrStopsThemCleanlyAndOnlyLosslessOnesFailOver() throws Exception {
-        String bound = VM.replace("prefer: {doomed", "require: {rebooted") + "restart: always, command: [sleep, '1000'], ";
+        String bound =
+                VM.replace("prefer: {doomed", "require: {rebooted") + "restart: always, command: [sleep, '1000'], ";
         operator.out("node label node-3 rebooted=yes");
         operator.with(
                         "deploy",
-                        "name: reboot\nvms:\n- {" + bound + "name: safe, durability: replicated}\n- {" + bound + "name: local}\n"
+                        "name: reboot\nvms:\n- {" + bound + "name: safe, durability: replicated}\n- {" + bound
+                                + "name: local}\n"
                                 + "- {name: mover, memory: 32MiB, placement: {prefer: {doomed: 'yes'}}, args: rate_mibs=0}\n"
                                 + "- {" + bound.replace("always", "never") + "name: plain}\n")
                 .ok();

@@ -1,27 +1,27 @@
 package dev.stardust.chaos.linux;
 
-import java.util.List;
-import java.util.LinkedHashMap;
-import java.util.concurrent.Callable;
-import java.util.Map;
-import java.nio.file.Files;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Combines {@code durability: replicated} with other features, and then kills the VM's host. */
 @Tag("soak")
@@ -94,7 +94,9 @@ class ReplicatedDisksTest {
     private static void revive(Member host, String vm) throws IOException {
         hosts.startAll();
         LocalCluster.await(
-                host.name() + " has removed its copy of " + vm, Operator.LIMIT_MS, () -> Files.notExists(host.vmFolder(vm)));
+                host.name() + " has removed its copy of " + vm,
+                Operator.LIMIT_MS,
+                () -> Files.notExists(host.vmFolder(vm)));
     }
 
     private static void gather(String vm, String beside) throws Exception {
@@ -107,7 +109,10 @@ class ReplicatedDisksTest {
     @Test
     @Timeout(1800)
     void noFlushedWriteIsLostInManyKills() throws Exception {
-        user.with("deploy", "name: app\nvms: [{" + ThreeHosts.VM + "name: db, restart: always, durability: replicated, " + FlushCounter.COMMAND + "}]")
+        user.with(
+                        "deploy",
+                        "name: app\nvms: [{" + ThreeHosts.VM + "name: db, restart: always, durability: replicated, "
+                                + FlushCounter.COMMAND + "}]")
                 .ok();
         FlushCounter counter = new FlushCounter(user, "db");
         for (int round = 0; round < ROUNDS; round++) {
@@ -211,7 +216,11 @@ class ReplicatedDisksTest {
     }
 
     private static void deploy(String durability) throws Exception {
-        user.with("deploy", "name: app\nvms: [{" + ThreeHosts.VM + "name: web, restart: always, command: [sleep, '1000'], durability: " + durability + "}]")
+        user.with(
+                        "deploy",
+                        "name: app\nvms: [{" + ThreeHosts.VM
+                                + "name: web, restart: always, command: [sleep, '1000'], durability: " + durability
+                                + "}]")
                 .ok();
     }
 

@@ -1,10 +1,10 @@
 package dev.stardust.chaos.linux;
 
 import dev.stardust.chaos.Cli;
-import java.io.IOException;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
 import java.nio.file.Path;
 
 /** Three nodes with the image busybox and the shortest lease, for tests that kill and stop hosts. */
@@ -13,7 +13,8 @@ record ThreeHosts(LocalCluster nodes, Operator user) implements AutoCloseable {
     static final String RUN = "run -d --net none -m 128MiB --hypervisor " + PortableNodes.HYPERVISOR + " ";
 
     /** The fields of a small Linux VM in a deployment file. */
-    static final String VM = "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR + ", networks: [], ";
+    static final String VM =
+            "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR + ", networks: [], ";
 
     /** Starts the nodes. The user's commands go to node-1. */
     static ThreeHosts start(Path directory) throws Exception {

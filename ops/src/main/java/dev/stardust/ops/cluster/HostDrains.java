@@ -45,12 +45,14 @@ public record HostDrains(Supplier<Member> node) {
                             : before.until(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));
                     DrainEntry drain = allowRestart ? timed.allowingRestart() : timed;
                     return new Change<>(
-                            List.of(picture.unchanged(Kind.HOSTS, host), picture.unchanged(Kind.DRAINS, host), picture.unchanged(Kind.SHUTDOWNS, host)),
+                            List.of(
+                                    picture.unchanged(Kind.HOSTS, host),
+                                    picture.unchanged(Kind.DRAINS, host),
+                                    picture.unchanged(Kind.SHUTDOWNS, host)),
                             Stream.concat(
                                             Stream.of(Kind.DRAINS.put(host, drain)),
                                             picture.find(Kind.SHUTDOWNS, host).stream()
-                                                    .map(entry -> Kind.SHUTDOWNS.put(
-                                                            host, entry.withoutDrain())))
+                                                    .map(entry -> Kind.SHUTDOWNS.put(host, entry.withoutDrain())))
                                     .toList(),
                             name);
                 })

@@ -54,7 +54,8 @@ final class GuestShutdowns {
             return;
         }
         asked.add(vm);
-        boolean hasAgent = entry(vm).filter(entry -> entry.spec().linux() != null).isPresent();
+        boolean hasAgent =
+                entry(vm).filter(entry -> entry.spec().linux() != null).isPresent();
         CompletionStage<VmReply> reply = hasAgent || view.in(VmState.STARTING)
                 ? act(vm, HostActor.Verb.END, null)
                 : pressPowerButton(vm, timeLeft);

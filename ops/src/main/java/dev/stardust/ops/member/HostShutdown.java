@@ -13,16 +13,12 @@ import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
 import dev.stardust.scheduler.placement.FailoverPlan;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ShutdownEntry;
-import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,9 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -165,7 +159,8 @@ public final class HostShutdown implements AutoCloseable {
                         boolean drained = picture.find(Kind.DRAINS, self()).isPresent();
                         List<Op> ops = new ArrayList<>(List.of(Kind.SHUTDOWNS.put(
                                 self(),
-                                new ShutdownEntry(!drained || ShutdownEntry.ownsDrain(picture, self()), stopped, sleeping))));
+                                new ShutdownEntry(
+                                        !drained || ShutdownEntry.ownsDrain(picture, self()), stopped, sleeping))));
                         if (!drained) {
                             ops.add(Kind.DRAINS.put(self(), new DrainEntry(null)));
                         }

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.ShutdownEntry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -17,6 +16,7 @@ import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ShutdownEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.catalog.VolumeEntry;

@@ -1,35 +1,35 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.cluster.registry.Change;
-import java.util.stream.Collectors;
-import dev.stardust.vm.catalog.Picture;
-import java.time.Instant;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.Map;
-import dev.stardust.vm.spec.Rules;
-import dev.stardust.vm.catalog.ReplicaEntry;
-import dev.stardust.vm.catalog.DiskReplicas;
-import java.util.ArrayList;
-import dev.stardust.vm.spec.Boot;
-import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.spec.DiskLimit;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.ShutdownEntry;
-import org.junit.jupiter.api.Test;
-import java.util.Set;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ShutdownEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.DiskLimit;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Rules;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
 
 /** Tests which VMs {@link FailoverPlan} takes from a host that was shut down. */
 final class ShutdownFailoverTest {
@@ -45,7 +45,8 @@ final class ShutdownFailoverTest {
     private static ResolvedSpec spec(String name, boolean readOnly, String durability) {
         List<ResolvedSpec.Disk> disks = List.of(new ResolvedSpec.Disk(MANIFEST, readOnly, DiskLimit.NONE));
         Extras extras = Extras.builder().durability(durability).build();
-        return new ResolvedSpec(name, 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), extras, null, null, null, false, "");
+        return new ResolvedSpec(
+                name, 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), extras, null, null, null, false, "");
     }
 
     private static RegistryState state(Op... changes) {
@@ -54,7 +55,8 @@ final class ShutdownFailoverTest {
                 host("target"),
                 Kind.ALIVE.put("target", "boot"),
                 Kind.REPLICAS.put(DiskReplicas.name(REPLICATED, 0), ReplicaEntry.of("source", MANIFEST))));
-        Rules always = new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+        Rules always =
+                new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
         for (ResolvedSpec vm : List.of(REPLICATED, spec("local", false, null), spec("read-only", true, null))) {
             ops.add(Kind.VMS.put(vm.name(), new VmEntry(vm, "", "", null, null).under(always)));
             ops.add(Kind.PLACEMENTS.put(vm.name(), PLACE));

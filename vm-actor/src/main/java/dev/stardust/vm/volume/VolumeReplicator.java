@@ -144,7 +144,10 @@ public final class VolumeReplicator implements AutoCloseable {
     /** Begins a new chain of batches for a disk that no machine has open. {@code base} is its whole content. Blocks. */
     void begin(String vm, long epoch, String replica, Path outbox, String base) throws IOException {
         // A disk of another image has used the same file under another name.
-        replications.entrySet().removeIf(other -> other.getValue().outbox.equals(outbox) && !other.getKey().equals(replica));
+        replications
+                .entrySet()
+                .removeIf(other -> other.getValue().outbox.equals(outbox)
+                        && !other.getKey().equals(replica));
         Replication replication = replications.computeIfAbsent(replica, name -> new Replication(outbox));
         synchronized (replication) {
             replication.writer = null;

@@ -1,8 +1,8 @@
 package dev.stardust.vm.actor;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
