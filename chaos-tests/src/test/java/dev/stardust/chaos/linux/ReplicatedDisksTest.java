@@ -141,7 +141,7 @@ class ReplicatedDisksTest {
         steps.put("pruned", () -> user.out("prune"));
         steps.put("moved-asleep", () -> user.out("sleep live") + user.out("migrate live") + user.out("wake live"));
         steps.put("moved-paused", () -> user.out("pause live") + user.out("migrate live") + user.out("unpause live"));
-        steps.put("grown", () -> user.out("update live --disk-size 2GiB"));
+        steps.put("grown", () -> user.out("update live --disk-size 16GiB"));
         int block = 0;
         for (Map.Entry<String, Callable<?>> step : steps.entrySet()) {
             // Closing a block device writes its cache to the disk, but sends no flush.
@@ -155,7 +155,7 @@ class ReplicatedDisksTest {
         String all = String.join(" ", steps.keySet());
         assertEquals("0 " + all, boot + " " + notes("live"));
         assertEquals(all + "\n", user.shell("live", "head -c 65536 /dev/vdb | tr -d '\\000' | xargs"));
-        assertEquals("4194304\n32768\n", user.shell("live", "cat /sys/block/vd[ab]/size"));
+        assertEquals("33554432\n32768\n", user.shell("live", "cat /sys/block/vd[ab]/size"));
     }
 
     @Test
@@ -164,14 +164,14 @@ class ReplicatedDisksTest {
         note("cold", "first");
         user.out("stop cold");
         user.out("migrate cold");
-        user.out("update cold --disk-size 2GiB");
+        user.out("update cold --disk-size 16GiB");
         user.out("start cold");
         note("cold", "moved");
         user.out("migrate cold --restart");
         note("cold", "restarted");
         killHostOf("cold");
         assertEquals("first moved restarted", notes("cold"));
-        assertEquals("4194304\n", user.shell("cold", "cat /sys/block/vda/size"));
+        assertEquals("33554432\n", user.shell("cold", "cat /sys/block/vda/size"));
     }
 
     @Test

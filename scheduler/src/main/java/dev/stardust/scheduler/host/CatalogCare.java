@@ -139,15 +139,20 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     }
 
     @Override
+    public Optional<String> startRefusal(String vm) {
+        return shutsDown.getAsBoolean()
+                ? Optional.of("cannot start VM " + vm
+                        + ": its host is shutting down. To cancel that, run 'stardust node ready "
+                        + catalog.now().hostName(host) + "'")
+                : Optional.empty();
+    }
+
+    @Override
     public Supplier<CompletionStage<?>> permit(VmRecord vm) {
         Picture now = catalog.now();
-        if (shutsDown.getAsBoolean()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "cannot start VM " + vm.name()
-                            + ": its host is shutting down. To cancel that, run 'stardust node ready "
-                            + now.hostName(host) + "'");
-        }
+        startRefusal(vm.name()).ifPresent(why -> {
+            throw new ClusterException(ErrorCode.REFUSED, why);
+        });
         ContainerRules.requireMountable(now, vm.spec());
         Placement place = now.placements().get(vm.name());
         if (vm.state() == VmState.INCOMING) {

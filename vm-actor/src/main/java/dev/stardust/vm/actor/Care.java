@@ -47,6 +47,11 @@ public interface Care {
         return true;
     }
 
+    /** Returns why this host starts no VM now, as a message about this VM. Internal: not part of the supported API. */
+    default Optional<String> startRefusal(String vm) {
+        return Optional.empty();
+    }
+
     /**
      * Returns the start permit to pass to {@link Workers#create}, or null for a VM that never fails over to another
      * host.

@@ -9,6 +9,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -68,10 +69,17 @@ record LifecycleOperations(VmContext vm) {
     }
 
     private void startNow(boolean automatic, Consumer<VmReply> refusal, Consumer<VmReply> reply) {
-        if (reserveVolumes(vm.spec(), refusal)) {
+        if (hostAllowsStart(refusal) && reserveVolumes(vm.spec(), refusal)) {
             transitions().apply(new VmEvent.StartRequested(automatic), reply);
             vm.services.volumes().unreserve(vm.name);
         }
+    }
+
+    /** A start that fails later erases the VM's stop cause, which decides whether the VM starts with its node. */
+    private boolean hostAllowsStart(Consumer<VmReply> reply) {
+        Optional<String> refusal = vm.services.host().care().startRefusal(vm.name);
+        refusal.ifPresent(why -> reply.accept(VmReply.failed(vm.name, ErrorCode.REFUSED, why)));
+        return refusal.isEmpty();
     }
 
     private boolean reserveVolumes(ResolvedSpec spec, Consumer<VmReply> reply) {
@@ -240,7 +248,7 @@ record LifecycleOperations(VmContext vm) {
         });
         if (isMet(request)) {
             result.complete(VmReply.done(vm.name));
-        } else if (reserveVolumes(request.spec(), result::complete)) {
+        } else if (hostAllowsStart(result::complete) && reserveVolumes(request.spec(), result::complete)) {
             transitions().restart(request, result::complete);
             operation.onCancel(() -> {
                 if (transitions().cancelRestart()) {
