@@ -93,6 +93,19 @@ public record Operator(LocalCluster nodes, Member at) {
         await("/vms/" + vm + "/explanation", "death", "it restarts on another host");
     }
 
+    /** Stops a node as its service does, and leaves its workers running. */
+    public static void stopNode(Member host) throws Exception {
+        signal("TERM", LocalCluster.nodeProcesses(host));
+        LocalCluster.await(host.name() + " has exited", LIMIT_MS, () -> LocalCluster.nodeProcesses(host)
+                .isEmpty());
+    }
+
+    /** Starts a node that has exited, and waits until it is a member again. */
+    public void startNode(Member host) throws IOException {
+        nodes.start(host);
+        nodes.awaitState(host, "member", LIMIT_MS);
+    }
+
     /** Sends a signal to processes of this cluster. */
     public static void signal(String name, List<ProcessTable.Found> processes) throws Exception {
         for (ProcessTable.Found process : processes) {

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ShutdownEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -95,6 +96,30 @@ final class DrainPlanTest {
 
     private static List<Fate> fates(DrainPlan plan) {
         return plan.vms().stream().map(DrainPlan.Step::fate).toList();
+    }
+
+    @Test
+    void theDrainOfAShutdownMovesOnlyVmsThatRun() {
+        Op shutdown = Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, false, List.of()));
+        Picture picture = picture(shutdown, Kind.DRAINS.put("source", new DrainEntry(null)));
+        Map.of("running", Fate.QUEUED, "stopped", Fate.RESTS, "sleeping", Fate.RESTS)
+                .forEach((state, fate) -> assertEquals(
+                        fate,
+                        DrainPlan.of(picture, "source", Map.of("web", view("web", state)), 1)
+                                .get(0)
+                                .fate(),
+                        state));
+        assertEquals(
+                List.of(),
+                plan(picture(sharingAVolume(shutdown)), new DrainEntry(null), "stopped", "stopped")
+                        .volumes());
+    }
+
+    @Test
+    void aDrainByTheUserMovesStoppedVmsDuringAShutdown() {
+        assertEquals(
+                Fate.QUEUED,
+                fateOfStoppedVm(true, Kind.SHUTDOWNS.put("source", new ShutdownEntry(false, true, List.of()))));
     }
 
     @Test

@@ -22,6 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class OutboxTest {
     private static final int BYTES = 4096;
@@ -71,6 +73,15 @@ class OutboxTest {
             outbox.zero(0, BYTES);
             assertEquals(List.of(Outbox.EVENT), events);
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"delta, outbox", "disk0.delta, outbox-disk0", "disk12.delta, outbox-disk12"})
+    void eachDiskOfADirectoryHasItsOwnFile(String delta, String outbox) {
+        Path directory = Path.of("vms", "web.1");
+        assertEquals(directory.resolve(outbox), Outbox.of(directory.resolve(delta)));
+        assertEquals(directory.resolve(delta), Outbox.deltaOf(directory.resolve(outbox)));
+        assertEquals(directory.resolve(delta), Outbox.deltaOf(directory.resolve(outbox + ".new")));
     }
 
     @Test
