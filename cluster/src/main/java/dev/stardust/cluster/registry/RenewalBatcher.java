@@ -20,6 +20,9 @@ final class RenewalBatcher {
     /** Batches are this many times as frequent as the shortest lease is long. */
     private static final int BATCHES_PER_LEASE = 16;
 
+    /** Well below {@link RatisConfig#ATTEMPT_MS}, after which a host drops its connection to the leader. */
+    private static final long MAX_WAIT_MS = 1_000;
+
     /** With {@link #MAX_RENEWAL_PARTS}, this keeps a batch within {@link RegistryLimits#MAX_PARTS}. */
     private static final int MAX_RENEWALS = 1_000;
 
@@ -78,7 +81,7 @@ final class RenewalBatcher {
         }
         waiting.add(next);
         long ttlMs = ((Op.LeaseRenew) next.renewal().then().get(0)).ttlMs();
-        long latestNs = lastBatchNs + TimeUnit.MILLISECONDS.toNanos(ttlMs / BATCHES_PER_LEASE);
+        long latestNs = lastBatchNs + TimeUnit.MILLISECONDS.toNanos(Math.min(MAX_WAIT_MS, ttlMs / BATCHES_PER_LEASE));
         if (timer == null || latestNs - dueNs < 0) {
             if (timer != null) {
                 timer.cancel();

@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
             "Moves the running VMs to other hosts if there is time and capacity, and shuts down the others. They start again with"
                     + " the node, or after 'stardust node ready'. The system service runs this command by itself."
         },
-        footer = "stardust node shutdown && stardust down && sudo reboot")
+        footer = "stardust node shutdown")
 final class NodeShutdownCommand extends ResultCommand<Nodes.Shutdown> {
     @Option(
             names = "--timeout",

@@ -52,11 +52,6 @@ abstract class ResultCommand<A> implements Callable<Integer> {
                 show(table, answer);
             }
         });
-        return isSound(answer) ? loop.exitCode() : CliException.REFUSED;
-    }
-
-    /** Returns false if the command must fail after it has printed this result. */
-    boolean isSound(A answer) {
-        return true;
+        return loop.exitCode();
     }
 }

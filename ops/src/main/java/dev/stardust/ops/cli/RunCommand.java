@@ -100,7 +100,7 @@ final class RunCommand implements Callable<Integer> {
             names = "--durability",
             paramLabel = "local|replicated",
             description =
-                    "With replicated, also store the flushed writes to the VM's own disks on other hosts, so that a failover keeps them (default: local). Must come before IMAGE.")
+                    "With replicated, also store the flushed writes to the VM's own disks on other hosts, so that a failover keeps them (default: local). Needs --restart. Must come before IMAGE.")
     private String durability;
 
     @Option(

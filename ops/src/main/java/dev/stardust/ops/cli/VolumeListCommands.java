@@ -86,7 +86,7 @@ final class VolumeListCommands {
         @Option(
                 names = "--durability",
                 paramLabel = "local|replicated",
-                description = "Keep flushed writes on one host or on two (default: local). Not with --store.")
+                description = "Keep flushed writes on one host, or also on others (default: local). Not with --store.")
         private String durability;
 
         @Override

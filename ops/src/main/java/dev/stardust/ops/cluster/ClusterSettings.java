@@ -1,5 +1,7 @@
 package dev.stardust.ops.cluster;
 
+import java.util.Optional;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -55,10 +57,17 @@ public record ClusterSettings(Supplier<Member> node) {
                                 new Setting(
                                         setting.label(),
                                         value,
-                                        setting == ClusterSetting.CPU_BASELINE
-                                                ? CpuBaseline.warning(value, picture)
-                                                        .orElse(null)
-                                                : null)));
+                                        warning(setting, value, picture).orElse(null))));
+    }
+
+    private static Optional<String> warning(ClusterSetting setting, String value, Picture picture) {
+        int hosts = picture.hosts().size();
+        return switch (setting) {
+            case CPU_BASELINE -> CpuBaseline.warning(value, picture);
+            case COPIES -> Optional.of("each chunk has only as many copies as the cluster has hosts, which is " + hosts)
+                    .filter(text -> Integer.parseInt(value) > hosts);
+            default -> Optional.empty();
+        };
     }
 
     public CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {

@@ -1,5 +1,8 @@
 package dev.stardust.ops.member;
 
+import java.util.HashSet;
+import dev.stardust.scheduler.collect.ChunkAudit;
+import java.util.function.Function;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.vm.actor.LocalRoots;
 import dev.stardust.vm.catalog.DiskReplicas;
@@ -40,10 +43,27 @@ record CheckRoots(Member member) {
             Map.entry("bases", "base"),
             Map.entry("boots", "cached boot"));
 
-    /** Returns the roots of the cluster state and of all live hosts. */
-    Roots ofCluster() {
+    /** Returns the roots of the cluster state. */
+    Roots ofState() {
         Roots roots = new Roots();
         member.registry().current().toCompletableFuture().join().under("").forEach(roots::add);
+        return roots;
+    }
+
+    /** Returns which chunks of each root this host must have. Deduplicated writes to a local disk stay on its host. */
+    Function<String, ChunkAudit.Share> shares(Roots ofState) throws IOException {
+        Set<String> replicated = new HashSet<>();
+        ofState.forEachRoot((root, owners, chunks) -> replicated.add(root));
+        Roots disks = new Roots();
+        for (DiskInUse disk : DiskInUse.all(member.settings().data())) {
+            disks.manifest(disk.root().hex(), disk.file().toString());
+        }
+        Set<String> local = Set.copyOf(disks.told());
+        return root -> replicated.contains(root) ? ChunkAudit.Share.SHARDS : local.contains(root) ? ChunkAudit.Share.ALL : ChunkAudit.Share.NONE;
+    }
+
+    /** Adds the roots that only the live hosts know, and returns the result. */
+    Roots withHosts(Roots roots) {
         Picture picture = member.catalog().now();
         for (String host : picture.living()) {
             if (picture.find(Kind.HOSTS, host)
@@ -105,7 +125,7 @@ record CheckRoots(Member member) {
     List<String> objectsWith(Set<String> broken) throws IOException {
         Set<String> names = new TreeSet<>();
         if (!broken.isEmpty()) {
-            ofCluster().forEachRoot((root, owners, chunks) -> {
+            withHosts(ofState()).forEachRoot((root, owners, chunks) -> {
                 if (broken.contains(root)) {
                     owners.forEach(owner -> nameOf(owner).ifPresent(names::add));
                 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
@@ -47,6 +48,9 @@ public final class HostShutdown implements AutoCloseable {
     private static final Duration KILL_TIME = Duration.ofSeconds(5);
 
     private static final RetryPolicy CHECKS = RetryPolicy.everyMs(200);
+
+    /** A busy host may fail to respond. Giving up would cut its guests off. */
+    private static final RetryPolicy STATUS = RetryPolicy.POLL.attempts(10);
 
     private final Member member;
     private final Lane lane = Background.shared().lane("host-shutdown");
@@ -111,7 +115,7 @@ public final class HostShutdown implements AutoCloseable {
     private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {
         Picture picture = member.catalog().now();
         Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, self());
-        boolean failovers = known && member.registry().voters().size() >= Fence.LEAST_VOTERS;
+        boolean failovers = known && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL) && member.registry().voters().size() >= Fence.LEAST_VOTERS;
         return new Nodes.Shutdown(
                 running.stream().filter(moved).toList(),
                 asked.stream()
@@ -134,6 +138,21 @@ public final class HostShutdown implements AutoCloseable {
             lane.after(RetryPolicy.STEADY.delayMs(), this::recordEventually);
         }
         return done;
+    }
+
+    /** An older node's {@code node ready} deletes only the drain. */
+    private void followDrain() {
+        Picture now = member.catalog().now();
+        if (now.find(Kind.SHUTDOWNS, self()).isEmpty()) {
+            return;
+        }
+        if (now.find(Kind.DRAINS, self()).isEmpty()) {
+            member.catalog().change("cancelling the shutdown of this host", picture -> new Change<>(
+                    List.of(picture.unchanged(Kind.DRAINS, self())),
+                    picture.find(Kind.DRAINS, self()).isEmpty() ? List.of(Kind.SHUTDOWNS.delete(self())) : List.of(),
+                    null));
+        }
+        lane.after(RetryPolicy.STEADY.delayMs(), this::followDrain);
     }
 
     private void requireNotCancelled() {
@@ -175,6 +194,9 @@ public final class HostShutdown implements AutoCloseable {
                     .toCompletableFuture()
                     .orTimeout(REQUEST_TIME.toSeconds(), TimeUnit.SECONDS)
                     .join();
+            if (!recorded) {
+                lane.after(RetryPolicy.STEADY.delayMs(), this::followDrain);
+            }
             recorded = true;
             return true;
         } catch (CompletionException e) {
@@ -207,7 +229,7 @@ public final class HostShutdown implements AutoCloseable {
     }
 
     private Map<String, VmView> views() {
-        return member.hostDesk().look(self()).toCompletableFuture().join();
+        return STATUS.call(CompletionException.class::isInstance, () -> member.hostDesk().look(self()).toCompletableFuture().join());
     }
 
     @Override

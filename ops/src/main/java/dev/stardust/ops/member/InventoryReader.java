@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.Inventory;
@@ -68,10 +69,20 @@ final class InventoryReader {
                             hostId,
                             read.records(),
                             machines,
-                            withoutNamesakes(read.picture().placements(), read.records(), specs),
+                            withoutNamesakes(withoutFailovers(read.picture(), read.records()), read.records(), specs),
                             specs,
                             vm -> LeftBehind.isOn(read.picture(), hostId, vm));
                 }));
+    }
+
+    /**
+     * Omits the VMs that have failed over and have no record here yet. The host reconciler starts them once it has prepared
+     * their disks. With a record, they would start from their images instead.
+     */
+    static Map<String, Placement> withoutFailovers(Picture picture, Map<String, VmRecord> records) {
+        Map<String, Placement> settled = new HashMap<>(picture.placements());
+        settled.keySet().removeIf(vm -> !records.containsKey(vm) && GuardEntry.isDue(picture, vm));
+        return settled;
     }
 
     /** Omits the placements of VMs that only share their name with one of this host's records, which is then discarded. */

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import java.util.function.Function;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.ScrubReport;
@@ -80,11 +81,14 @@ final class StoreCheck {
     }
 
     private ChunkAudit audit() throws IOException {
-        Roots roots = new CheckRoots(member).ofCluster();
+        CheckRoots source = new CheckRoots(member);
+        Roots roots = source.ofState();
+        Function<String, ChunkAudit.Share> shares = source.shares(roots);
+        source.withHosts(roots);
         Picture picture = member.catalog().now();
         ChunkAudit audit = new ChunkAudit(member.chunks(), picture, damaged, pace, member.tiers()::redirect);
         try {
-            audit.run(roots, picture.all(Kind.IMAGE_LOADS).keySet());
+            audit.run(roots, shares, picture.all(Kind.IMAGE_LOADS).keySet());
         } finally {
             restored += audit.restored();
             Measurements.count(Measurements.Counted.RESTORED_CHUNKS, audit.restored());

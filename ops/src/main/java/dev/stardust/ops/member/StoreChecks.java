@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -41,7 +42,7 @@ public final class StoreChecks implements AutoCloseable {
     private static final String KIND = "stardust-check";
     private static final int VERSION = 1;
     private static final long POLL_MS = 1_000;
-    private static final long RETRY_MS = TimeUnit.MINUTES.toMillis(10);
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.every(Duration.ofMinutes(10));
     private static final long CLOSE_MS = 5_000;
     private static final int REMEMBERED = 16;
 
@@ -171,7 +172,7 @@ public final class StoreChecks implements AutoCloseable {
                 } catch (IOException e) {
                     LOG.info("the check of the chunks was interrupted: {}", e.getMessage());
                 }
-                retryAtMs = check.isCancelled() ? 0 : System.currentTimeMillis() + Math.min(RETRY_MS, afterMs);
+                retryAtMs = check.isCancelled() ? 0 : System.currentTimeMillis() + Math.min(AFTER_FAILURE.delayMs(), afterMs);
             });
         } else if (isTrimDue(picture, nowMs)) {
             newBackground(picture).ifPresent(check -> {

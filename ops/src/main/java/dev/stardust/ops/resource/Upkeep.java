@@ -166,7 +166,7 @@ public final class Upkeep {
      * @param damaged the number of its chunks that were damaged
      * @param restored the number of damaged or missing copies that it has fetched
      * @param surplusBytes the size of the surplus copies that it has removed
-     * @param lostChunks the number of lost chunks; no other host counts the same ones
+     * @param lostChunks the number of lost chunks of this host's shards and local disks
      * @param lost up to 500 objects with lost chunks
      * @param problem why the check is incomplete, or empty
      */

@@ -55,11 +55,15 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                 .sorted()
                 .toList();
         return behind.isEmpty()
-                ? new CopyState("healthy", "all flushed writes are on two hosts")
+                ? new CopyState("healthy", "all flushed writes are on " + hosts(Math.min(ring.get().replication(), picture.living().size())))
                 : new CopyState(
                         due.away().isEmpty() ? "syncing" : "degraded",
                         "chunks on " + String.join(", ", behind)
-                                + " may lack their second copy: see 'stardust cluster status'");
+                                + " may lack a copy: see 'stardust cluster status'");
+    }
+
+    private static String hosts(int count) {
+        return (count == 2 ? "two" : Integer.toString(count)) + " hosts";
     }
 
     private boolean hasCopies() {

@@ -476,7 +476,7 @@ final class Rollout {
         return new Change<>(when, ops, null);
     }
 
-    /** Returns the steps that {@link #rollBack} leaves to {@link #renumber}. */
+    /** Returns the steps that need {@link #renumber} before {@link #rollBack}, which has no capacity for them. */
     List<Step> renumberedFirst() {
         return large && entry.previous() > 0 ? steps : List.of();
     }

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.GuardEntry;
 import java.util.concurrent.atomic.AtomicInteger;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
@@ -377,7 +378,12 @@ final class RolloutExecutor {
                             if (reply.ok() || reply.startWasTried()) {
                                 return confirmed(picture, reply); // The host has the spec, also if the start failed.
                             }
-                            if (reply.code() == ErrorCode.NOT_FOUND && !moved) {
+                            if (reply.code() == ErrorCode.NOT_FOUND && GuardEntry.isDue(picture, step.vm())) {
+                                // Its new host is still preparing its disks from their replicas.
+                                if (settling == null) {
+                                    settling = WATCH.within(SETTLE_TIMEOUT).start();
+                                }
+                            } else if (reply.code() == ErrorCode.NOT_FOUND && !moved) {
                                 // The VM was never started, because the leader died during its first deploy.
                                 return startUnlessRemoved(step, picture)
                                         .thenCompose(started -> confirmed(picture, started));

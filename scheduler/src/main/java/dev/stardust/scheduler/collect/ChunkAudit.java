@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.collect;
 
+import java.util.function.Function;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.Holders;
@@ -38,10 +39,12 @@ public final class ChunkAudit {
     private final BitSet wanted = new BitSet();
     private final Set<ChunkId> missing = new LinkedHashSet<>();
     private final Set<ChunkId> lost = new HashSet<>();
+    private final Set<ChunkId> counted = new HashSet<>();
     private final Set<String> brokenRoots = new HashSet<>();
     private final LongHashSet pieces = new LongHashSet();
     private final ChunkMover.Readers readers;
     private long restored;
+    private Share share;
     private boolean broken;
 
     /** @param damaged the fingerprints of the chunks that a scrub has quarantined; they are fetched whichever shard they are in */
@@ -52,17 +55,35 @@ public final class ChunkAudit {
         this.pace = pace;
         HashRing ring = node.currentRing();
         Holders holders = new Holders(ring, picture.living());
-        boolean full = picture.full().contains(node.host());
+        // A host that is down is expected back, whereas a full one has a substitute.
+        Set<String> roomy = new HashSet<>(ring.members());
+        roomy.removeAll(picture.full());
+        Holders writable = new Holders(ring, roomy);
         for (int shard = 0; shard < HashRing.SHARDS; shard++) {
             first.set(shard, holders.of(shard).indexOf(node.host()) == 0);
-            wanted.set(shard, first.get(shard) || (!full && ring.owns(node.host(), shard)));
+            wanted.set(shard, first.get(shard) || writable.of(shard).contains(node.host()));
         }
     }
 
-    /** @param skipped the ids of manifests whose chunks are still being downloaded */
-    public void run(Roots roots, Set<String> skipped) throws IOException {
+    /** Which chunks of a root this host must have, apart from those that were damaged. */
+    public enum Share {
+        /** The root is another host's local data, of which no copies are promised. */
+        NONE,
+        /** The chunks of this host's shards. */
+        SHARDS,
+        /** The root is a local disk of this host. */
+        ALL
+    }
+
+    /**
+     * Runs the audit.
+     *
+     * @param skipped the ids of manifests whose chunks are still being downloaded
+     */
+    public void run(Roots roots, Function<String, Share> shareOf, Set<String> skipped) throws IOException {
         roots.forEachRoot((root, owners, chunks) -> {
-            if (!skipped.contains(root.substring(1)) && !isWhole(chunks)) {
+            share = shareOf.apply(root);
+            if ((share != Share.NONE || !damaged.isEmpty()) && !skipped.contains(root.substring(1)) && !isWhole(chunks)) {
                 brokenRoots.add(root);
             }
         });
@@ -86,7 +107,7 @@ public final class ChunkAudit {
         pieces.add(ChunkMover.fingerprint(id));
         if (node.readLocal(id).isEmpty()) {
             if (!node.recover(List.of(id)).isEmpty()) {
-                lost.add(id);
+                lose(id);
             } else if (isWanted(id)) {
                 restored++;
             }
@@ -94,8 +115,15 @@ public final class ChunkAudit {
         return node.store().fetch(id);
     }
 
+    private void lose(ChunkId id) {
+        lost.add(id);
+        if (share == Share.ALL || (share == Share.SHARDS && first.get(ChunkNode.shardOf(id)))) {
+            counted.add(id);
+        }
+    }
+
     private boolean isWanted(ChunkId id) {
-        return wanted.get(ChunkNode.shardOf(id)) || damaged.contains(ChunkMover.fingerprint(id));
+        return share == Share.ALL || (share == Share.SHARDS && wanted.get(ChunkNode.shardOf(id))) || damaged.contains(ChunkMover.fingerprint(id));
     }
 
     private void need(ChunkId id) {
@@ -126,7 +154,7 @@ public final class ChunkAudit {
         }
         if (!missing.isEmpty()) {
             Set<ChunkId> nowhere = node.recover(missing);
-            lost.addAll(nowhere);
+            nowhere.forEach(this::lose);
             // The readers of a lost chunk keep its old location, so that they get an error instead of waiting for it.
             readers.redirect(
                     missing.stream().filter(id -> !nowhere.contains(id)).collect(Collectors.toSet()));
@@ -142,9 +170,9 @@ public final class ChunkAudit {
         return restored;
     }
 
-    /** Returns the number of lost chunks. No other host counts the same ones. */
+    /** Returns the number of lost chunks of this host's local disks, and of the shards that it counts. */
     public long lostChunks() {
-        return lost.stream().filter(id -> first.get(ChunkNode.shardOf(id))).count();
+        return counted.size();
     }
 
     /** Returns the roots that lack a chunk, as {@link Roots#forEachRoot} names them. */

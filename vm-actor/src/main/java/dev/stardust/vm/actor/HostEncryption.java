@@ -158,7 +158,7 @@ public final class HostEncryption implements AutoCloseable {
             DeltaEncryption.encryptUnused(file, () -> closed);
         } else if (isOutbox(file)) {
             // No flush has confirmed these writes, and the VM's next start replicates the whole volume.
-            try (NativeFile volume = NativeFile.openRead(Outbox.deltaOf(file))) {
+            try (NativeFile volume = NativeFile.openRead(OutboxFile.deltaOf(file))) {
                 if (volume.tryLockShared() && isPlain(file)) {
                     Files.deleteIfExists(file);
                 }

@@ -13,7 +13,7 @@ import java.util.Arrays;
  * @param hypervisor the hypervisor's label, such as "qemu/tcg"; empty if no worker holds the VM
  * @param guest the guest's readiness and health
  * @param exitCode the exit code of the main command; null while it is unknown
- * @param toRun whether the VM is running or will restart automatically, and nothing but a drain has stopped it
+ * @param toRun whether the VM is running or will restart automatically, and nothing but a drain, a move or the shutdown of its host has stopped it
  * @param restarts the number of consecutive automatic restarts
  * @param id the VM's id; null if it has none, or an older node reports it
  * @param reasonCode the code of {@code reason}

@@ -26,7 +26,6 @@ public final class Outbox implements AutoCloseable {
     /** The event that announces a handed-over file. */
     public static final String EVENT = "outbox";
 
-    private static final String FILLING = ".new";
 
     /** The size at which the file is handed over without a flush. Larger writes are split into records of this size. */
     private static final int FULL_BYTES = 8 << 20;
@@ -49,24 +48,12 @@ public final class Outbox implements AutoCloseable {
     /** Until this time, writes wait so that a flush that timed out can be retried first. */
     private long flushFirstNs = System.nanoTime();
 
-    /** Returns the handed-over file of a disk, given its first delta: {@code outbox} for a volume, and {@code outbox-disk0} for {@code disk0.delta}. */
-    public static Path of(Path delta) {
-        String name = delta.getFileName().toString();
-        return delta.resolveSibling(name.contains(".") ? FILE + "-" + name.substring(0, name.indexOf('.')) : FILE);
-    }
-
-    /** Returns the first delta of the disk that a file of an outbox belongs to. */
-    public static Path deltaOf(Path file) {
-        String disk = file.getFileName().toString().substring(FILE.length()).replace(FILLING, "");
-        return file.resolveSibling(disk.isEmpty() ? "delta" : disk.substring(1) + ".delta");
-    }
-
     /** @param given the file that is handed over */
     Outbox(Volume volume, Path given, DiskEvents events) {
         this.volume = volume;
         this.events = events;
         this.given = given;
-        filling = given.resolveSibling(given.getFileName() + FILLING);
+        filling = given.resolveSibling(given.getFileName() + OutboxFile.FILLING);
     }
 
     /**

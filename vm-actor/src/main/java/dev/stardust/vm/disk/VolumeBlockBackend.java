@@ -48,7 +48,7 @@ public final class VolumeBlockBackend implements BlockBackend {
         return withOutboxFile(folder.resolve(Outbox.FILE), events);
     }
 
-    /** Like {@link #withOutbox}, for the file of {@link Outbox#of}. Internal: not part of the supported API. */
+    /** Like {@link #withOutbox}, for the file of {@link OutboxFile#of}. Internal: not part of the supported API. */
     public VolumeBlockBackend withOutboxFile(Path file, DiskEvents events) {
         return new VolumeBlockBackend(volume, content, new Outbox(volume, file, events));
     }

@@ -57,21 +57,9 @@ public record Extras(
         shape = shape == null ? Shape.DEFAULT : shape;
     }
 
-    /** Creates a value with local disks. */
-    public Extras(
-            Map<String, JsonNode> devices,
-            List<VolumeMount> volumes,
-            List<FolderMount> folders,
-            PersistentMemory persistentMemory,
-            Shape shape,
-            Hardware hardware,
-            Boolean dedup) {
-        this(devices, volumes, folders, persistentMemory, shape, hardware, dedup, null);
-    }
-
     /** Creates a value without persistent memory. */
     public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
-        this(devices, volumes, folders, null, null, null, null);
+        this(devices, volumes, folders, null, null, null, null, null);
     }
 
     /** Creates a value without host directories. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -143,7 +144,7 @@ public final class HostDisks {
 
     /** Returns the file in which a replicated disk hands its writes to the node. */
     public Path outbox(String vm, int disk) {
-        return Outbox.of(directories.of(vm).resolve(serial(disk) + ".delta"));
+        return OutboxFile.of(directories.of(vm).resolve(serial(disk) + ".delta"));
     }
 
     /** Describes the disks and volumes of a VM, whose files exist and may be in use. */

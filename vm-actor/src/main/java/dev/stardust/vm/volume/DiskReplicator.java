@@ -1,5 +1,7 @@
 package dev.stardust.vm.volume;
 
+import java.nio.file.Path;
+import java.util.function.BiFunction;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -17,7 +19,6 @@ import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.start.BlockingTasks;
-import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,19 +35,20 @@ import java.util.stream.Collectors;
  * local disks, and only a failover reads them. Thread-safe; methods block unless they return a stage. Internal: not part of
  * the supported API.
  *
+ * @param outboxes returns the outbox of a disk, given the VM and the disk's number
  * @param store stores the disks of a stopped VM as chunks, and returns its spec with their manifests
  */
 public record DiskReplicator(
         VolumeReplicator replicator,
         Catalog catalog,
         ChunkNode chunks,
-        HostDisks disks,
+        BiFunction<String, Integer, Path> outboxes,
         Function<ResolvedSpec, CompletionStage<ResolvedSpec>> store) {
     /** Resumes replication for a guest that is already running. */
     public void resume(ResolvedSpec vm, long epoch) {
         DiskReplicas.disksOf(vm)
                 .forEach(disk -> replicator.resume(
-                        vm.name(), epoch, DiskReplicas.name(vm, disk), disks.outbox(vm.name(), disk)));
+                        vm.name(), epoch, DiskReplicas.name(vm, disk), outboxes.apply(vm.name(), disk)));
     }
 
     /** Makes the replicas of a starting VM equal to its disks. The disks may hold writes that were never flushed. */
@@ -73,7 +75,7 @@ public record DiskReplicator(
 
     private void begin(ResolvedSpec vm, long epoch, int disk, String content) throws IOException {
         String base = atLeastAsLarge(content, vm.disks().get(disk).manifest());
-        replicator.begin(vm.name(), epoch, DiskReplicas.name(vm, disk), disks.outbox(vm.name(), disk), base);
+        replicator.begin(vm.name(), epoch, DiskReplicas.name(vm, disk), outboxes.apply(vm.name(), disk), base);
     }
 
     /** Enlarges a replica to the size of that manifest, before its disk grows. */

@@ -164,7 +164,7 @@ public final class VolumeReplicator implements AutoCloseable {
         Replication replication = replications.get(replica);
         synchronized (replication) {
             String base = change.apply(await(catalog.current())
-                    .require(Kind.REPLICAS, "volume", replica)
+                    .find(Kind.REPLICAS, replica).orElseThrow(() -> missing(replica))
                     .base());
             await(write(
                     replication.writer,
@@ -288,7 +288,7 @@ public final class VolumeReplicator implements AutoCloseable {
             }
             WriterLease lease = chunks.store().lease();
             try (lease) {
-                ReplicaEntry before = catalog.now().require(Kind.REPLICAS, "volume", volume);
+                ReplicaEntry before = catalog.now().find(Kind.REPLICAS, volume).orElseThrow(() -> missing(volume));
                 long bytes = Files.size(file);
                 String batch = store(file, before.head());
                 ReplicaEntry after = await(write(replication.writer, volume, now -> {
@@ -314,6 +314,10 @@ public final class VolumeReplicator implements AutoCloseable {
                 replication.failing = true;
             }
         }
+    }
+
+    private static ClusterException missing(String replica) {
+        return new ClusterException(ErrorCode.NOT_FOUND, DiskReplicas.describe(replica) + " has no replica: restart its VM");
     }
 
     private String store(Path file, String previous) throws IOException {

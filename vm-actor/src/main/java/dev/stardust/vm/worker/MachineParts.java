@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
@@ -53,6 +54,6 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
             disk.protectStart(spec.window().sizeBytes());
         }
         return opened.add(
-                files.replicated() ? disk.withOutboxFile(Outbox.of(Path.of(files.delta())), events::emit) : disk);
+                files.replicated() ? disk.withOutboxFile(OutboxFile.of(Path.of(files.delta())), events::emit) : disk);
     }
 }

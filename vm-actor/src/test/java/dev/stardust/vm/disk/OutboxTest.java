@@ -79,9 +79,9 @@ class OutboxTest {
     @CsvSource({"delta, outbox", "disk0.delta, outbox-disk0", "disk12.delta, outbox-disk12"})
     void eachDiskOfADirectoryHasItsOwnFile(String delta, String outbox) {
         Path directory = Path.of("vms", "web.1");
-        assertEquals(directory.resolve(outbox), Outbox.of(directory.resolve(delta)));
-        assertEquals(directory.resolve(delta), Outbox.deltaOf(directory.resolve(outbox)));
-        assertEquals(directory.resolve(delta), Outbox.deltaOf(directory.resolve(outbox + ".new")));
+        assertEquals(directory.resolve(outbox), OutboxFile.of(directory.resolve(delta)));
+        assertEquals(directory.resolve(delta), OutboxFile.deltaOf(directory.resolve(outbox)));
+        assertEquals(directory.resolve(delta), OutboxFile.deltaOf(directory.resolve(outbox + ".new")));
     }
 
     @Test

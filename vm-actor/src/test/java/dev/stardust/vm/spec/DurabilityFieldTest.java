@@ -21,7 +21,7 @@ class DurabilityFieldTest {
     void disksAreLocalByDefault() {
         assertFalse(parse("image: a").replicatesDisks());
         assertEquals(parse("image: a"), parse("image: a, durability: local"));
-        assertTrue(parse("image: a, durability: replicated").replicatesDisks());
+        assertTrue(parse("image: a, restart: always, durability: replicated").replicatesDisks());
     }
 
     @ParameterizedTest
@@ -30,6 +30,7 @@ class DurabilityFieldTest {
             textBlock =
                     """
             image: a, durability: safe                                                | local or replicated
+            image: a, durability: replicated                                          | would never fail over
             durability: replicated                                                    | it has no writable one
             disks: [{image: a, readonly: true}], durability: replicated               | it has no writable one
             image: a, durability: replicated, restart: always, restartFrom: snapshot  | remove 'restartFrom'
