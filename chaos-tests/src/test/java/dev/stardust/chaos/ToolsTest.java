@@ -1,8 +1,12 @@
 package dev.stardust.chaos;
 
+import java.nio.file.Files;
+import java.io.IOException;
+import java.nio.file.Path;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class ToolsTest {
     private static final int USAGE = 2;
@@ -28,9 +32,22 @@ class ToolsTest {
         assertEquals(USAGE, Tools.run("bench", "vmm", "--vms", "0"));
         assertEquals(USAGE, Tools.run("bench", "vmm", "--parts", "start,nothing"));
         assertEquals(USAGE, Tools.run("soak", "leases", "--minutes", "0"));
+        assertEquals(USAGE, Tools.run("soak", "leases", "--lease", "6"));
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--vms", "0"));
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--part", "failover", "--rounds", "0"));
         assertEquals(USAGE, Tools.run("soak", "hostile", "--steps", "0"));
         assertEquals(USAGE, Tools.run("chaos", "--rounds", "0"));
         assertEquals(USAGE, Tools.run("chaos", "--faults", "cut-off,nothing"));
         assertEquals(USAGE, Tools.run("chaos", "--faults", ","));
+    }
+
+    @Test
+    void theClusterBenchmarkRefusesOptionsThatItWouldIgnore(@TempDir Path directory) throws IOException {
+        String trace = Files.writeString(directory.resolve("trace.csv"), "10,20\n").toString();
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--trace", trace, "--vms", "5"));
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--trace", trace, "--part", "placement"));
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--hosts", "5"));
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--part", "placement", "--seconds", "5"));
+        assertEquals(USAGE, Tools.run("bench", "cluster", "--part", "peers", "--rounds", "5"));
     }
 }

@@ -1,5 +1,10 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.bench.cluster.PgbenchPart;
+import dev.stardust.chaos.bench.cluster.FailoverPart;
+import dev.stardust.chaos.bench.cluster.PlacementPart;
+import dev.stardust.chaos.bench.cluster.PeersPart;
+import java.util.Objects;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
@@ -28,22 +33,70 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
-/** Implements {@code stardust bench cluster}, which measures scheduling and deployment speed. */
+/** Implements {@code stardust bench cluster}, which measures scheduling, scale and failover. */
 @Command(
         name = "cluster",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
-        footer = "  ./stardust bench cluster --vms 200",
+        footer = {"  ./stardust bench cluster --vms 200", "  ./stardust bench cluster --part failover --rounds 3"},
         description = "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real"
-                + " VMs on three nodes. Needs KVM. With --trace, measure rebalancing instead, which needs no KVM.")
+                + " VMs on three nodes. Needs KVM. With --trace, measure rebalancing instead, which needs no KVM."
+                + " With --part, run one of the other cluster benchmarks instead.")
 final class ClusterCommand implements Callable<Integer> {
     private static final int HOSTS = 10_000;
     private static final int PLACED = 1_000_000;
     private static final int MAX_SIMULATED = 1_000;
+    private static final int MAX_DEPLOYED = 1_000;
     private static final int GROUP = 50;
     private static final int START_MS = 180_000;
+
+    /** A benchmark that runs only on request, and the options that apply to it. */
+    enum Part {
+        PEERS("Raft peers", "--seconds"),
+        PLACEMENT("Placement among many VMs", ""),
+        FAILOVER("Failover", "--rounds"),
+        PGBENCH("PostgreSQL on a replicated disk", "--rounds --seconds");
+
+        private final String title;
+        private final String options;
+
+        Part(String title, String options) {
+            this.title = title;
+            this.options = options;
+        }
+
+        String label() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(
+            names = "--part",
+            paramLabel = "PART",
+            description = "Measure one of these: peers (the leader's CPU time with 10 and 100 Raft peers), placement"
+                    + " (one placement among 500 and 50,000 VMs), failover (with a lease of 7 s), pgbench (a"
+                    + " replicated disk beside a local one; needs root).")
+    private Part part;
+
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Repeat the parts failover and pgbench N times (default: 9 and 5).")
+    private Integer rounds;
+
+    @Option(
+            names = "--seconds",
+            paramLabel = "N",
+            description = "Run each measurement of the parts peers and pgbench for N seconds (default: 120 and 30).")
+    private Integer seconds;
 
     @Option(names = "--vms", paramLabel = "N", description = "Deploy N real VMs, at most 1000 (default: 1000).")
     private int vms = 1_000;
@@ -62,15 +115,57 @@ final class ClusterCommand implements Callable<Integer> {
     private int hostCpus = 4;
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() throws IOException, InterruptedException {
+        if (part != null) {
+            allowOnly("with --part " + part.label(), "--part " + part.options);
+            measurePart();
+            return 0;
+        }
         if (trace != null) {
+            allowOnly("with --trace", "--trace --hosts --host-cpus");
             replay();
             return 0;
+        }
+        allowOnly("without --trace or --part", "--vms");
+        if (vms < 1 || vms > MAX_DEPLOYED) {
+            throw new ToolException(ToolException.USAGE, "--vms must be from 1 to " + MAX_DEPLOYED + ", not " + vms);
         }
         Report report = new Report("bench-cluster", "Placement", "./stardust bench cluster --vms " + vms, System.out)
                 .add(MachineDescription.text());
         report.add(placements()).add(deployment()).write(Report.home());
         return 0;
+    }
+
+    /** Refuses the options that this run would ignore. */
+    private void allowOnly(String when, String options) {
+        for (OptionSpec given : spec.commandLine().getParseResult().matchedOptions()) {
+            if (!List.of(options.split(" ")).contains(given.longestName())) {
+                throw new ToolException(
+                        ToolException.USAGE,
+                        given.longestName() + " has no effect " + when
+                                + ": remove it, or see './stardust bench cluster --help'");
+            }
+        }
+    }
+
+    private void measurePart() throws IOException, InterruptedException {
+        int repeats = Objects.requireNonNullElse(rounds, part == Part.FAILOVER ? 9 : 5);
+        int lengthS = Objects.requireNonNullElse(seconds, part == Part.PEERS ? 120 : 30);
+        if (repeats < 1 || lengthS < 1) {
+            throw new ToolException(ToolException.USAGE, "--rounds and --seconds must be at least 1");
+        }
+        String command = "./stardust bench cluster --part " + part.label()
+                + (rounds == null ? "" : " --rounds " + rounds)
+                + (seconds == null ? "" : " --seconds " + seconds);
+        Report report = new Report("bench-cluster-" + part.label(), part.title, command, System.out)
+                .add(MachineDescription.text());
+        switch (part) {
+            case PEERS -> PeersPart.measure(lengthS, report);
+            case PLACEMENT -> PlacementPart.measure(report);
+            case FAILOVER -> FailoverPart.measure(repeats, report);
+            case PGBENCH -> PgbenchPart.measure(repeats, lengthS, report);
+        }
+        report.write(Report.home());
     }
 
     private void replay() {

@@ -1,12 +1,20 @@
 package dev.stardust.chaos.soak;
 
+import java.util.stream.Collectors;
+import java.util.Set;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.chaos.bench.cluster.ThreeNodes;
+import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
@@ -14,7 +22,6 @@ import dev.stardust.ops.demo.ProcessTable.Found;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,15 +40,14 @@ import picocli.CommandLine.Spec;
         name = "leases",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
-        footer = "  ./stardust soak leases --minutes 30",
-        description = "Check that no host lease expires in an idle three-node cluster. The second half of the run"
-                + " adds CPU load.")
+        footer = "  ./stardust soak leases --minutes 30 --lease 7 --always-busy",
+        description = "Check that no host lease expires and no VM is fenced in an idle three-node cluster. The second"
+                + " half of the run keeps all CPUs busy.")
 final class LeasesCommand implements Callable<Integer> {
     private static final int NODES = 3;
-    private static final int START_TIMEOUT_MS = 180_000;
     private static final int LOOK_MS = 1_000;
     private static final int SETTLE_MS = 10_000;
-    private static final int HOGS = 2;
+    private static final int HOGS = Math.max(2, Runtime.getRuntime().availableProcessors());
 
     @Option(
             names = "--minutes",
@@ -49,6 +55,12 @@ final class LeasesCommand implements Callable<Integer> {
             defaultValue = "10",
             description = "Run for N minutes (default: 10).")
     private int minutes;
+
+    @Option(names = "--lease", paramLabel = "N", description = "Set the lease to N seconds, from 7 to 120 (default: 12).")
+    private String lease = ClusterSetting.LEASE.in(Picture.EMPTY);
+
+    @Option(names = "--always-busy", description = "Keep all CPUs busy during both halves of the run.")
+    private boolean alwaysBusy;
 
     @Spec
     private CommandSpec spec;
@@ -66,8 +78,14 @@ final class LeasesCommand implements Callable<Integer> {
         if (minutes < 1) {
             throw new ParameterException(spec.commandLine(), "--minutes must be at least 1, not " + minutes);
         }
-        Report report = new Report(
-                "soak-leases", "Leases of idle nodes", "./stardust soak leases --minutes " + minutes, System.out);
+        try {
+            var unused = ClusterSetting.LEASE.set(lease);
+        } catch (ClusterException e) {
+            throw new ParameterException(spec.commandLine(), "--" + e.getMessage(), e);
+        }
+        String command = "./stardust soak leases --minutes " + minutes + " --lease " + lease
+                + (alwaysBusy ? " --always-busy" : "");
+        Report report = new Report("soak-leases", "Leases of idle nodes", command, System.out);
         report.add(MachineDescription.text());
         List<String> wrong;
         try (Teardown teardown = new Teardown()) {
@@ -78,49 +96,40 @@ final class LeasesCommand implements Callable<Integer> {
     }
 
     private List<String> soak(Teardown teardown, Report report) throws IOException {
-        Path folder = Files.createTempDirectory("stardust-leases-");
-        teardown.add(() -> LocalCluster.deleteTree(folder));
-        LocalCluster cluster = teardown.add(new LocalCluster(folder));
-        int portBase = LocalCluster.freePortBase(NODES);
-        for (int n = 1; n <= NODES; n++) {
-            cluster.add(n, portBase);
-        }
-        cluster.form(START_TIMEOUT_MS);
-        for (Member member : cluster.members()) {
-            startIdleVm(cluster, member);
-        }
+        LocalCluster cluster = ThreeNodes.start(teardown);
+        new InProcessCli(cluster, cluster.members().get(0)).run("cluster", "set", "lease", lease);
+        startIdleVms(cluster);
         sleep(SETTLE_MS);
         List<Watched> processes = processes(cluster);
         long halfMs = TimeUnit.MINUTES.toMillis(minutes) / 2;
-        Map<String, Use> idle = watchFor(cluster, processes, halfMs);
         CpuHog hog = teardown.add(new CpuHog());
-        hog.start(HOGS);
+        hog.start(alwaysBusy ? HOGS : 0);
+        Map<String, Use> idle = watchFor(cluster, processes, halfMs);
+        hog.start(alwaysBusy ? 0 : HOGS);
         Map<String, Use> busy = watchFor(cluster, processes, halfMs);
         hog.close();
 
-        report.add("Three nodes form one cluster on this machine, and each runs an idle VM (32 MiB) in a"
-                + " worker. The test adds no load for the first " + minutes / 2.0 + " minutes. For the other "
-                + minutes / 2.0 + " minutes, it runs " + HOGS + " busy loops.");
+        report.add("Three nodes with a lease of " + lease + " s form one cluster on this machine, and each runs an"
+                + " idle VM (32 MiB) that can fail over. The test runs " + HOGS + " busy loops for "
+                + (alwaysBusy ? "all" : "the second half of its") + " " + minutes + " minutes.");
         report.add(uses(idle, busy));
-        List<String> wrong = wrong(cluster);
-        report.add(wrong.isEmpty() ? "No lease expired." : "Wrong:\n\n- " + String.join("\n- ", wrong));
+        List<String> wrong = wrong(cluster, processes);
+        report.add(wrong.isEmpty() ? "No lease expired, and no VM was killed." : "Wrong:\n\n- " + String.join("\n- ", wrong));
         report.add("The host list was requested " + watch.looks() + " times, and " + watch.notAnswered()
                 + " requests got no response. " + late(cluster)
                 + " lease renewals were not confirmed on the first attempt.");
         return wrong;
     }
 
-    private static void startIdleVm(LocalCluster cluster, Member member) {
-        String vm = "idle-" + member.name();
-        var api = cluster.client(member);
-        Jobs.await(
-                api,
-                api.post("/vms", Map.of("name", vm, "memory", "32MiB", "args", "rate_mibs=0", "host", member.name())),
-                vm,
-                state -> {});
-        LocalCluster.await(vm + " prints a heartbeat", START_TIMEOUT_MS, () -> GuestLog.read(member.serialLog(vm))
-                .last()
-                .isPresent());
+    /** Only VMs that can fail over are fenced, so only they are killed by a late renewal. */
+    private static void startIdleVms(LocalCluster cluster) {
+        ApiClient api = cluster.client(cluster.members().get(0));
+        String file = "{name: idle, vms: [{name: vm, count: " + NODES
+                + ", memory: 32MiB, restart: always, spread: true, args: rate_mibs=0}]}";
+        JsonNode deployed = Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
+        for (JsonNode vm : deployed.path("vms")) {
+            ThreeNodes.awaitProtected(cluster, vm.path("name").asText());
+        }
     }
 
     private static List<Watched> processes(LocalCluster cluster) {
@@ -162,7 +171,7 @@ final class LeasesCommand implements Callable<Integer> {
     }
 
     private static ReportTable uses(Map<String, Use> idle, Map<String, Use> busy) {
-        ReportTable table = new ReportTable("", "CPU idle %", "CPU busy %", "PSS MiB idle", "PSS MiB busy");
+        ReportTable table = new ReportTable("", "CPU %, first half", "CPU %, second half", "PSS MiB, first half", "PSS MiB, second half");
         idle.forEach((name, i) -> {
             Use b = busy.get(name);
             table.row(
@@ -175,15 +184,16 @@ final class LeasesCommand implements Callable<Integer> {
         return table;
     }
 
-    private List<String> wrong(LocalCluster cluster) throws IOException {
+    private List<String> wrong(LocalCluster cluster, List<Watched> atStart) throws IOException {
         List<String> wrong = new ArrayList<>(watch.seen());
         for (Member member : cluster.members()) {
             LeaseWatch.ended(log(member)).forEach(l -> wrong.add(member.name() + " logged: " + l));
-            if (LocalCluster.nodeProcesses(member).size() != 1
-                    || LocalCluster.workerProcesses(member).isEmpty()) {
-                wrong.add("the node process or the worker of " + member.name() + " has exited");
-            }
         }
+        // A fenced VM is started again, so the mere presence of a worker proves nothing.
+        Set<Integer> running = processes(cluster).stream().map(Watched::pid).collect(Collectors.toSet());
+        atStart.stream()
+                .filter(process -> !running.contains(process.pid()))
+                .forEach(process -> wrong.add("the process of " + process.name() + " has exited"));
         return wrong;
     }
 

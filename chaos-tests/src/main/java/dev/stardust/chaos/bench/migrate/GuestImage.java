@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /** The files that {@code benchmarks/databases} builds: Debian with Redis, PostgreSQL and {@code textMib} of text. */
-record GuestImage(Path directory, int textMib) {
+public record GuestImage(Path directory, int textMib) {
     static final String COMMAND = "/usr/local/bin/serve.sh";
     static final String VERIFY_COMMAND = "/usr/local/bin/verify.sh";
 
@@ -18,7 +18,7 @@ record GuestImage(Path directory, int textMib) {
     private static final int SYSTEM_MIB = 256;
 
     /** Builds the image, unless it is cached. */
-    static GuestImage prepare(int textMib) throws IOException {
+    public static GuestImage prepare(int textMib) throws IOException {
         Path scripts = Report.home().resolve("benchmarks/databases").toAbsolutePath();
         String recipe;
         try (Stream<Path> files = Files.walk(scripts)) {
@@ -34,7 +34,7 @@ record GuestImage(Path directory, int textMib) {
         return new GuestImage(directory, textMib);
     }
 
-    Path disk() {
+    public Path disk() {
         return directory.resolve("disk.ext4");
     }
 

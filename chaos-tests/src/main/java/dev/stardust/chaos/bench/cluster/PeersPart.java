@@ -1,0 +1,122 @@
+package dev.stardust.chaos.bench.cluster;
+
+import dev.stardust.chaos.External;
+import java.util.Optional;
+import dev.stardust.ops.demo.ProcessTable;
+import java.util.concurrent.TimeUnit;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.registry.RaftRegistry;
+import java.util.UUID;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Files;
+import java.util.Locale;
+import dev.stardust.chaos.bench.Timings;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.Teardown;
+import java.io.IOException;
+import dev.stardust.ops.local.FreePorts;
+import static dev.stardust.chaos.ToolException.require;
+import static dev.stardust.chaos.bench.cluster.RaftPeers.OBSERVER;
+
+import dev.stardust.chaos.report.Report;
+import dev.stardust.cluster.registry.RegistryState;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** Measures the CPU time that a Raft leader needs for the leases of 10 and of 100 peers. */
+public final class PeersPart {
+    private static final int FEW = 10;
+    private static final int MANY = 100;
+    private static final int PEERS_PER_JVM = 33;
+    private static final int START_TIMEOUT_MS = 180_000;
+
+    /** @param cores the leader's CPU time divided by the elapsed time */
+    record Result(double cores, double entriesPerS, int expired) {}
+
+    private PeersPart() {}
+
+    /** Measures each cluster for {@code seconds}, after a warm-up of the same length. */
+    public static void measure(int seconds, Report report) throws IOException, InterruptedException {
+        report.add("Real Raft peers renew their default leases over loopback, without TLS: three voters, and the rest"
+                + " listeners. The leader is alone in a JVM with a node's options, and the other peers share a few"
+                + " JVMs. There are no guests and no other parts of a node. Each cluster is measured for " + seconds
+                + " s, after a warm-up of the same length.");
+        Result few = run(FEW, seconds);
+        Result many = run(MANY, seconds);
+        report.add(new ReportTable("peers", "leader's CPU, cores", "log entries per second", "expired leases")
+                .row(cells(FEW, few))
+                .row(cells(MANY, many)));
+        report.add("With " + MANY + " peers, the leader uses " + Timings.ratio(many.cores(), few.cores())
+                + " times as much CPU time as with " + FEW + ".");
+        require(few.expired() + many.expired() == 0, "leases of running peers expired: repeat on an idle machine");
+    }
+
+    private static String[] cells(int peers, Result result) {
+        return new String[] {
+            Integer.toString(peers),
+            String.format(Locale.ROOT, "%.3f", result.cores()),
+            String.format(Locale.ROOT, "%.1f", result.entriesPerS()),
+            Integer.toString(result.expired())
+        };
+    }
+
+    static Result run(int count, int seconds) throws IOException, InterruptedException {
+        try (Teardown teardown = new Teardown()) {
+            Path directory = Files.createTempDirectory("stardust-peers-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
+            RaftPeers peers = new RaftPeers(
+                    directory, UUID.randomUUID(), FreePorts.findBase(count / FreePorts.PORTS_PER_NODE + 1));
+            Process leader = launch(peers, 0, OBSERVER, teardown);
+            for (int from = OBSERVER + 1; from < count; from += PEERS_PER_JVM) {
+                launch(peers, from, Math.min(count, from + PEERS_PER_JVM), teardown);
+            }
+            RaftRegistry observer = teardown.add(peers.start(OBSERVER));
+            Files.createFile(peers.startedMark(OBSERVER));
+            observer.awaitAdded(START_TIMEOUT_MS);
+            AtomicInteger expired = new AtomicInteger();
+            teardown.add(observer.watch("", event -> {
+                if (event instanceof WatchEvent.LeaseEnded) {
+                    expired.incrementAndGet();
+                }
+            }));
+            teardown.add(RaftPeers.keepLease(observer, OBSERVER));
+            for (int n = OBSERVER + 1; n < count; n++) {
+                observer.addPeer(RaftPeers.id(n), peers.address(n))
+                        .toCompletableFuture()
+                        .join();
+            }
+            LocalCluster.await(
+                    "all peers have a lease",
+                    START_TIMEOUT_MS,
+                    () -> observer.now().leaseViews().size() == count);
+            TimeUnit.SECONDS.sleep(seconds);
+
+            RegistryState before = observer.now();
+            long cpuMs = ProcessTable.cpuMs((int) leader.pid());
+            long beganNs = System.nanoTime();
+            TimeUnit.SECONDS.sleep(seconds);
+            double elapsedS = (System.nanoTime() - beganNs) / 1e9;
+            cpuMs = ProcessTable.cpuMs((int) leader.pid()) - cpuMs;
+            RegistryState after = observer.now();
+            require(
+                    after.term() == before.term() && observer.leader().equals(Optional.of(RaftPeers.id(0))),
+                    "the measured peer did not stay the leader: repeat on an idle machine");
+            return new Result(cpuMs / 1e3 / elapsedS, (after.index() - before.index()) / elapsedS, expired.get());
+        }
+    }
+
+    /** Starts a JVM, and waits until its peers listen. */
+    private static Process launch(RaftPeers peers, int from, int to, Teardown teardown) throws IOException {
+        Process process = peers.process(from, to)
+                .redirectOutput(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        teardown.add(() -> External.kill(process));
+        LocalCluster.await(
+                "peer " + (to - 1) + " listens",
+                START_TIMEOUT_MS,
+                () -> Files.exists(peers.startedMark(to - 1)) || !process.isAlive());
+        require(process.isAlive(), "the JVM of peer " + from + " has exited: see its output above");
+        return process;
+    }
+}
