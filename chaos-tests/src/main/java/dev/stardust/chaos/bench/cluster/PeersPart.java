@@ -28,21 +28,27 @@ import java.util.concurrent.atomic.AtomicInteger;
 public final class PeersPart {
     private static final int FEW = 10;
     private static final int MANY = 100;
-    private static final int PEERS_PER_JVM = 33;
+
+    /** These options only keep the peers that are not measured from taking the machine's CPUs. */
+    private static final List<String> OTHER_PEERS_OPTIONS = List.of("-Xms512m", "-Xmx1g", "-XX:TieredStopAtLevel=1");
+
     private static final int START_TIMEOUT_MS = 180_000;
 
     /** @param cores the leader's CPU time divided by the elapsed time */
-    record Result(double cores, double entriesPerS, int expired) {}
+    private record Result(double cores, double entriesPerS, int expired) {}
 
     private PeersPart() {}
 
     /** Measures each cluster for {@code seconds}, after a warm-up of the same length. */
     public static void measure(int seconds, Report report) throws IOException, InterruptedException {
         report.add("Real Raft peers renew their default leases over loopback, without TLS: three voters, and the rest"
-                + " listeners. The leader is alone in a JVM with a node's options, and the other peers share a few"
+                + " listeners. The leader is alone in a JVM with a node's options, and the other peers share two"
                 + " JVMs. There are no guests and no other parts of a node. Each cluster is measured for " + seconds
                 + " s, after a warm-up of the same length.");
+        Files.createDirectories(log().getParent());
+        Files.deleteIfExists(log());
         Result few = run(FEW, seconds);
+        System.out.printf(Locale.ROOT, "%n%d peers: %.3f cores. Starting %d peers.%n", FEW, few.cores(), MANY);
         Result many = run(MANY, seconds);
         report.add(new ReportTable("peers", "leader's CPU, cores", "log entries per second", "expired leases")
                 .row(cells(FEW, few))
@@ -50,6 +56,10 @@ public final class PeersPart {
         report.add("With " + MANY + " peers, the leader uses " + Timings.ratio(many.cores(), few.cores())
                 + " times as much CPU time as with " + FEW + ".");
         require(few.expired() + many.expired() == 0, "leases of running peers expired: repeat on an idle machine");
+    }
+
+    private static Path log() {
+        return Report.home().resolve("target/reports/bench-cluster-peers.log");
     }
 
     private static String[] cells(int peers, Result result) {
@@ -61,16 +71,16 @@ public final class PeersPart {
         };
     }
 
-    static Result run(int count, int seconds) throws IOException, InterruptedException {
+    private static Result run(int count, int seconds) throws IOException, InterruptedException {
         try (Teardown teardown = new Teardown()) {
             Path directory = Files.createTempDirectory("stardust-peers-");
             teardown.add(() -> LocalCluster.deleteTree(directory));
             RaftPeers peers = new RaftPeers(
                     directory, UUID.randomUUID(), FreePorts.findBase(count / FreePorts.PORTS_PER_NODE + 1));
-            Process leader = launch(peers, 0, OBSERVER, teardown);
-            for (int from = OBSERVER + 1; from < count; from += PEERS_PER_JVM) {
-                launch(peers, from, Math.min(count, from + PEERS_PER_JVM), teardown);
-            }
+            Process leader = launch(peers.process(0, OBSERVER), peers.startedMark(0), teardown);
+            ProcessBuilder others = peers.process(OBSERVER + 1, count);
+            others.command().addAll(others.command().lastIndexOf("-cp"), OTHER_PEERS_OPTIONS);
+            launch(others, peers.startedMark(count - 1), teardown);
             RaftRegistry observer = teardown.add(peers.start(OBSERVER));
             Files.createFile(peers.startedMark(OBSERVER));
             observer.awaitAdded(START_TIMEOUT_MS);
@@ -107,16 +117,13 @@ public final class PeersPart {
     }
 
     /** Starts a JVM, and waits until its peers listen. */
-    private static Process launch(RaftPeers peers, int from, int to, Teardown teardown) throws IOException {
-        Process process = peers.process(from, to)
-                .redirectOutput(ProcessBuilder.Redirect.INHERIT)
+    private static Process launch(ProcessBuilder builder, Path startedMark, Teardown teardown) throws IOException {
+        Process process = builder.redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(log().toFile()))
                 .start();
         teardown.add(() -> External.kill(process));
-        LocalCluster.await(
-                "peer " + (to - 1) + " listens",
-                START_TIMEOUT_MS,
-                () -> Files.exists(peers.startedMark(to - 1)) || !process.isAlive());
-        require(process.isAlive(), "the JVM of peer " + from + " has exited: see its output above");
+        LocalCluster.await("the peers listen", START_TIMEOUT_MS, () -> Files.exists(startedMark) || !process.isAlive());
+        require(process.isAlive(), "a JVM with Raft peers has exited: see " + log());
         return process;
     }
 }
