@@ -1,10 +1,10 @@
 package dev.stardust.chaos;
 
-import java.nio.file.Files;
-import java.io.IOException;
-import java.nio.file.Path;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -43,7 +43,8 @@ class ToolsTest {
 
     @Test
     void theClusterBenchmarkRefusesOptionsThatItWouldIgnore(@TempDir Path directory) throws IOException {
-        String trace = Files.writeString(directory.resolve("trace.csv"), "10,20\n").toString();
+        String trace =
+                Files.writeString(directory.resolve("trace.csv"), "10,20\n").toString();
         assertEquals(USAGE, Tools.run("bench", "cluster", "--trace", trace, "--vms", "5"));
         assertEquals(USAGE, Tools.run("bench", "cluster", "--trace", trace, "--part", "placement"));
         assertEquals(USAGE, Tools.run("bench", "cluster", "--hosts", "5"));

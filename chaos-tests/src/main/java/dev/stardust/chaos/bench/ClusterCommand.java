@@ -1,13 +1,12 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.chaos.bench.cluster.PgbenchPart;
-import dev.stardust.chaos.bench.cluster.FailoverPart;
-import dev.stardust.chaos.bench.cluster.PlacementPart;
-import dev.stardust.chaos.bench.cluster.PeersPart;
-import java.util.Objects;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.cluster.FailoverPart;
+import dev.stardust.chaos.bench.cluster.PeersPart;
+import dev.stardust.chaos.bench.cluster.PgbenchPart;
+import dev.stardust.chaos.bench.cluster.PlacementPart;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.ops.cli.ApiClient;
@@ -26,6 +25,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;

@@ -1,24 +1,22 @@
 package dev.stardust.chaos.soak;
 
-import java.util.stream.Collectors;
-import java.util.Set;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.chaos.bench.cluster.ThreeNodes;
-import dev.stardust.chaos.bench.InProcessCli;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.chaos.bench.cluster.ThreeNodes;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
 import dev.stardust.ops.demo.ProcessTable.Found;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -27,8 +25,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -56,7 +56,10 @@ final class LeasesCommand implements Callable<Integer> {
             description = "Run for N minutes (default: 10).")
     private int minutes;
 
-    @Option(names = "--lease", paramLabel = "N", description = "Set the lease to N seconds, from 7 to 120 (default: 12).")
+    @Option(
+            names = "--lease",
+            paramLabel = "N",
+            description = "Set the lease to N seconds, from 7 to 120 (default: 12).")
     private String lease = ClusterSetting.LEASE.in(Picture.EMPTY);
 
     @Option(names = "--always-busy", description = "Keep all CPUs busy during both halves of the run.")
@@ -114,7 +117,10 @@ final class LeasesCommand implements Callable<Integer> {
                 + (alwaysBusy ? "all" : "the second half of its") + " " + minutes + " minutes.");
         report.add(uses(idle, busy));
         List<String> wrong = wrong(cluster, processes);
-        report.add(wrong.isEmpty() ? "No lease expired, and no VM was killed." : "Wrong:\n\n- " + String.join("\n- ", wrong));
+        report.add(
+                wrong.isEmpty()
+                        ? "No lease expired, and no VM was killed."
+                        : "Wrong:\n\n- " + String.join("\n- ", wrong));
         report.add("The host list was requested " + watch.looks() + " times, and " + watch.notAnswered()
                 + " requests got no response. " + late(cluster)
                 + " lease renewals were not confirmed on the first attempt.");
@@ -171,7 +177,8 @@ final class LeasesCommand implements Callable<Integer> {
     }
 
     private static ReportTable uses(Map<String, Use> idle, Map<String, Use> busy) {
-        ReportTable table = new ReportTable("", "CPU %, first half", "CPU %, second half", "PSS MiB, first half", "PSS MiB, second half");
+        ReportTable table = new ReportTable(
+                "", "CPU %, first half", "CPU %, second half", "PSS MiB, first half", "PSS MiB, second half");
         idle.forEach((name, i) -> {
             Use b = busy.get(name);
             table.row(

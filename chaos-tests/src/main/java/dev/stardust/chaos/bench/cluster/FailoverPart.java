@@ -1,23 +1,23 @@
 package dev.stardust.chaos.bench.cluster;
 
-import dev.stardust.ops.demo.GuestLog;
-import java.nio.file.Files;
-import java.util.Locale;
-import java.util.concurrent.TimeUnit;
-import java.util.ArrayList;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.cli.Jobs;
-import java.util.Map;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.ops.cli.ApiClient;
-import java.io.IOException;
-import java.util.SplittableRandom;
 import dev.stardust.chaos.bench.InProcessCli;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
 
 /** Measures the time from the loss of a host until its test guest runs on another host, with the shortest lease. */
 public final class FailoverPart {
@@ -95,10 +95,9 @@ public final class FailoverPart {
         long beganNs = System.nanoTime();
         LocalCluster.killHost(victim);
         LocalCluster.await(
-                "the guest prints a heartbeat on another host",
-                ThreeNodes.TIMEOUT_MS,
-                () -> othersThan(victim).stream()
-                        .anyMatch(other -> GuestLog.read(other.serialLog(VM)).last().isPresent()));
+                "the guest prints a heartbeat on another host", ThreeNodes.TIMEOUT_MS, () -> othersThan(victim).stream()
+                        .anyMatch(other ->
+                                GuestLog.read(other.serialLog(VM)).last().isPresent()));
         return (System.nanoTime() - beganNs) / 1e9;
     }
 

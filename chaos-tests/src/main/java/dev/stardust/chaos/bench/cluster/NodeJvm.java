@@ -13,7 +13,8 @@ final class NodeJvm {
 
     /** The process shares this one's standard error. */
     static ProcessBuilder builder(Class<?> main, Object... arguments) {
-        ProcessBuilder builder = NodeProcess.builder(Stream.of(arguments).map(Object::toString).toList());
+        ProcessBuilder builder =
+                NodeProcess.builder(Stream.of(arguments).map(Object::toString).toList());
         List<String> command = new ArrayList<>(builder.command());
         command.set(command.indexOf(NodeMain.class.getName()), main.getName());
         // A node's class archive stays valid only if the node's class path comes first.

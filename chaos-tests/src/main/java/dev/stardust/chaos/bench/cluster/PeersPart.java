@@ -1,27 +1,29 @@
 package dev.stardust.chaos.bench.cluster;
 
-import dev.stardust.chaos.External;
-import java.util.Optional;
-import dev.stardust.ops.demo.ProcessTable;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.cluster.registry.WatchEvent;
-import dev.stardust.cluster.registry.RaftRegistry;
-import java.util.UUID;
-import dev.stardust.ops.demo.LocalCluster;
-import java.nio.file.Files;
-import java.util.Locale;
-import dev.stardust.chaos.bench.Timings;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chaos.Teardown;
-import java.io.IOException;
-import dev.stardust.ops.local.FreePorts;
 import static dev.stardust.chaos.ToolException.require;
 import static dev.stardust.chaos.bench.cluster.RaftPeers.OBSERVER;
 
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.Timings;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.local.FreePorts;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Measures the CPU time that a Raft leader needs for the leases of 10 and of 100 peers. */
@@ -92,9 +94,7 @@ public final class PeersPart {
             }));
             teardown.add(RaftPeers.keepLease(observer, OBSERVER));
             for (int n = OBSERVER + 1; n < count; n++) {
-                observer.addPeer(RaftPeers.id(n), peers.address(n))
-                        .toCompletableFuture()
-                        .join();
+                add(observer, peers, n);
             }
             LocalCluster.await(
                     "all peers have a lease",
@@ -113,6 +113,19 @@ public final class PeersPart {
                     after.term() == before.term() && observer.leader().equals(Optional.of(RaftPeers.id(0))),
                     "the measured peer did not stay the leader: repeat on an idle machine");
             return new Result(cpuMs / 1e3 / elapsedS, (after.index() - before.index()) / elapsedS, expired.get());
+        }
+    }
+
+    private static void add(RaftRegistry observer, RaftPeers peers, int n) {
+        try {
+            observer.addPeer(RaftPeers.id(n), peers.address(n))
+                    .toCompletableFuture()
+                    .join();
+        } catch (CompletionException e) {
+            throw new ToolException(
+                    ToolException.TIMEOUT,
+                    e.getCause().getMessage() + ". Repeat on an idle machine, or see " + log(),
+                    e);
         }
     }
 

@@ -1,19 +1,19 @@
 package dev.stardust.chaos.bench.cluster;
 
+import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-import java.util.Locale;
-import dev.stardust.chaos.report.ReportTable;
-import java.util.ArrayList;
+import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.chaos.bench.migrate.GuestImage;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.chaos.Teardown;
-import java.io.IOException;
-import dev.stardust.chaos.bench.InProcessCli;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.chaos.bench.migrate.GuestImage;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -57,7 +57,14 @@ public final class PgbenchPart {
     private void importImage(GuestImage image) throws IOException {
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
         String modules = linux.copyUsedModules(cluster.folder()).toString();
-        cli.run("kernel", "import", "--name", "debian", "--modules", modules, linux.bzImage().toString());
+        cli.run(
+                "kernel",
+                "import",
+                "--name",
+                "debian",
+                "--modules",
+                modules,
+                linux.bzImage().toString());
         cli.run("image", "import", "--boot", "--name", IMAGE, image.disk().toString());
     }
 
@@ -92,7 +99,9 @@ public final class PgbenchPart {
                 .add(String.format(
                         Locale.ROOT,
                         "The median rate on the replicated disk is %.0f%% of that on the local disk.",
-                        100 * Summary.of(replicated).median() / Summary.of(local).median()));
+                        100
+                                * Summary.of(replicated).median()
+                                / Summary.of(local).median()));
     }
 
     private double pgbench(String vm, int seconds) {

@@ -1,19 +1,19 @@
 package dev.stardust.chaos.bench.cluster;
 
-import dev.stardust.chaos.ToolException;
-import java.nio.charset.StandardCharsets;
-import dev.stardust.chaos.Teardown;
-import java.io.IOException;
-import dev.stardust.chaos.bench.Timings;
-import java.util.Locale;
-import dev.stardust.chaos.report.ReportTable;
-import java.util.ArrayList;
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.Timings;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
+import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.MemoryUsage;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
 /** Measures how the time of one placement grows with the number of VMs, within a node's heap. */
 public final class PlacementPart {

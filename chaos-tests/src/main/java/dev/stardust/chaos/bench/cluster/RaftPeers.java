@@ -1,22 +1,22 @@
 package dev.stardust.chaos.bench.cluster;
 
-import java.io.UncheckedIOException;
-import dev.stardust.ops.demo.LocalCluster;
-import java.nio.file.Files;
-import java.util.ArrayList;
 import dev.stardust.cluster.background.Background;
-import java.util.List;
-import java.io.IOException;
-import java.util.UUID;
 import dev.stardust.cluster.registry.LeaseExpirer;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.LeaseListener;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.member.Member;
 import dev.stardust.vm.catalog.ClusterSetting;
+import java.io.IOException;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
 
 /** The Raft peers of {@link PeersPart}, which are numbered from 0. Peer 0 creates the cluster. */
 record RaftPeers(Path directory, UUID group, int portBase) {

@@ -1,28 +1,28 @@
 package dev.stardust.chaos.bench.cluster;
 
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
-import java.util.UUID;
-import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Boot;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
-import java.util.concurrent.TimeUnit;
 import dev.stardust.scheduler.load.CpuReport;
 import dev.stardust.scheduler.placement.HostCpus;
-import java.util.HashMap;
 import dev.stardust.vm.catalog.CpuUseEntry;
-import java.util.Map;
 import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.SplittableRandom;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
 
 /** The cluster state of simulated hosts and VMs, in both forms that a leader keeps in memory. */
 final class SimulatedCluster {
@@ -45,7 +45,15 @@ final class SimulatedCluster {
                     Kind.HOSTS.put(
                             hostId(host),
                             new HostEntry(
-                                    "host-" + host, address, HOST_MIB, HOST_CPUS, null, true, 2, true, HostEntry.LEVEL)),
+                                    "host-" + host,
+                                    address,
+                                    HOST_MIB,
+                                    HOST_CPUS,
+                                    null,
+                                    true,
+                                    2,
+                                    true,
+                                    HostEntry.LEVEL)),
                     Kind.ALIVE.put(hostId(host), "boot")));
         }
         for (; next < vms; next++) {

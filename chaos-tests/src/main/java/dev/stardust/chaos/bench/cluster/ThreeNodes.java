@@ -1,10 +1,10 @@
 package dev.stardust.chaos.bench.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.chaos.Teardown;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
