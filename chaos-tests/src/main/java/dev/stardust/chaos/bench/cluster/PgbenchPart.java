@@ -50,6 +50,7 @@ public final class PgbenchPart {
             PgbenchPart part = new PgbenchPart(ThreeNodes.start(teardown));
             part.importImage(image);
             VMS.forEach(part::startDatabase);
+            VMS.forEach(part::fillDatabase);
             part.compare(rounds, seconds, report);
         }
     }
@@ -72,6 +73,9 @@ public final class PgbenchPart {
         List<String> run = new ArrayList<>(List.of("run", "-d", "--name", vm, "--durability", vm));
         run.addAll(List.of("--host", cli.node().name(), "--memory", "768MiB", IMAGE, "sh", "-c", SERVE));
         cli.run(run.toArray(String[]::new));
+    }
+
+    private void fillDatabase(String vm) {
         shell(vm, "timeout 600 sh -c 'until pg_isready -q -h /tmp -U postgres; do sleep 1; done'");
         shell(vm, "pgbench -h /tmp -U postgres -i -I dtGvp -s " + SCALE + " && psql -h /tmp -U postgres -c checkpoint");
     }
