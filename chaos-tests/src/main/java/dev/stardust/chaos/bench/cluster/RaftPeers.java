@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.member.Member;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -35,9 +36,14 @@ record RaftPeers(Path directory, UUID group, int portBase) {
             started.add(peers.start(n));
             Files.createFile(peers.startedMark(n));
         }
+        for (RaftRegistry registry : started) {
+            registry.awaitAdded(JOIN_TIMEOUT_MS);
+        }
+        // Real hosts do not renew in step, which would need fewer batches.
+        long renewalMs = ClusterSetting.LEASE.ms(Picture.EMPTY) / 4;
         for (int i = 0; i < started.size(); i++) {
-            started.get(i).awaitAdded(JOIN_TIMEOUT_MS);
             keepLease(started.get(i), from + i);
+            Thread.sleep(renewalMs / started.size());
         }
         if (from == 0) {
             // Only a member can add a peer.
