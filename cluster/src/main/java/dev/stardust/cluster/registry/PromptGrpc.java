@@ -7,6 +7,7 @@ import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
 import org.apache.ratis.grpc.server.GrpcLogAppender;
 import org.apache.ratis.grpc.server.GrpcServices;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.rpc.RpcFactory;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.DivisionInfo;
@@ -42,7 +43,7 @@ public final class PromptGrpc implements RpcType {
 
             @Override
             public LogAppender newLogAppender(RaftServer.Division server, LeaderState state, FollowerInfo follower) {
-                return new Appender(server, state, follower);
+                return new Appender(server, new LinearLeaderState(state), follower);
             }
         };
     }
@@ -67,7 +68,7 @@ public final class PromptGrpc implements RpcType {
          */
         @Override
         public long getWaitTimeMs() {
-            if (!isMember()) {
+            if (!hasRole(RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)) {
                 getLeaderState().onFollowerSuccessAppendEntries(getFollower());
             }
             return super.getWaitTimeMs();
@@ -105,8 +106,17 @@ public final class PromptGrpc implements RpcType {
                     .has(getFollowerId().toString());
         }
 
+        /** Unlike {@link #isMember}, this takes constant time, and counts both configurations during a change. */
+        private boolean hasRole(RaftPeerRole... roles) {
+            return getServer().getRaftConf().getPeer(getFollowerId(), roles) != null;
+        }
+
+        /** A read needs only the voters. Listeners learn of a commit from the metadata entry that follows it. */
         @Override
         public void triggerHeartbeat() {
+            if (!hasRole(RaftPeerRole.FOLLOWER)) {
+                return;
+            }
             super.triggerHeartbeat();
             for (int ms : AGAIN_MS) {
                 Background.shared().after("raft-appender", ms, super::triggerHeartbeat);

@@ -36,7 +36,7 @@ class SchedulingFormatTest {
 
     @Test
     void shutdowns() {
-        assertStored(Kind.SHUTDOWNS, "shutdowns/a", new ShutdownEntry(true, false), "{\"ownsDrain\":true,\"stopped\":false}");
+        assertStored(Kind.SHUTDOWNS, "shutdowns/a", new ShutdownEntry(true, false, List.of("web")), "{\"ownsDrain\":true,\"stopped\":false,\"sleeping\":[\"web\"]}");
     }
 
     @Test
