@@ -84,7 +84,7 @@ class ContainerClusterTest {
             user.out("drain node-2");
             String run = "run --runtime container -d --net none --name ";
             user.out(run + "safe --restart always --durability replicated box sleep 999");
-            user.out(run + "pinned -v " + hosts.files() + ":/host box sleep 999");
+            user.at("node-3").out(run + "pinned -v " + hosts.files() + ":/host box sleep 999");
             user.out("node ready node-2");
             user.shell("safe", "echo plain >/file; busybox sync /file");
             user.out("cluster encrypt");
