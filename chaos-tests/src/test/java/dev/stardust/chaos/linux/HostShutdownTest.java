@@ -199,7 +199,7 @@ class HostShutdownTest {
     void aMigrationThatIsTooSlowIsCancelledForACleanShutdown() throws Exception {
         closeOtherHosts();
         run("slow", "--restart never");
-        user.shell("slow", "head -c 40000000 /dev/urandom >/dev/noise"); // The migration then needs over 38 s.
+        user.shell("slow", "head -c 40000000 /dev/urandom >/noise; sync"); // The migration then needs over 38 s.
         user.out("node ready node-2");
         FutureTask<Cli.Answer> migration = inBackground(user, "migrate slow --bandwidth 1MiB/s");
         user.await("/vms/slow", "state", "outgoing");
