@@ -1,17 +1,15 @@
 package dev.stardust.scheduler;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.HostLabels;
-import java.util.Map;
-import dev.stardust.vm.spec.Rules;
-import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.cluster.ring.Zones;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.ring.Zones;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -20,7 +18,10 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
+import java.util.Map;
 
 /** A cluster state in memory, with hosts and test guests of one vCPU. */
 public final class TestCluster {
@@ -39,8 +40,7 @@ public final class TestCluster {
     public TestCluster host(String name, int cpus, int memoryMib, int level) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         return write(
-                Kind.HOSTS.put(
-                        name, new HostEntry(name, address, memoryMib, cpus, null, false, 2, true, level)),
+                Kind.HOSTS.put(name, new HostEntry(name, address, memoryMib, cpus, null, false, 2, true, level)),
                 Kind.ALIVE.put(name, "boot"));
     }
 
@@ -59,7 +59,8 @@ public final class TestCluster {
 
     /** Applies a transaction whose conditions must hold. */
     public TestCluster commit(Change<?> change) {
-        RegistryState.Applied applied = state.apply(1, state.index() + 1, new Txn("t" + state.index(), change.when(), change.then()));
+        RegistryState.Applied applied =
+                state.apply(1, state.index() + 1, new Txn("t" + state.index(), change.when(), change.then()));
         assertTrue(applied.result().applied());
         state = applied.state();
         return this;
@@ -67,8 +68,16 @@ public final class TestCluster {
 
     /** Returns a VM of a deployment that spreads its VMs, and that fails over. */
     public static VmEntry replica(String name, String deployment, int memoryMib) {
-        return new VmEntry(entry(name, memoryMib).spec().toBuilder().spread(deployment).build(), deployment, "", null, null)
-                .under(new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false));
+        return new VmEntry(
+                        entry(name, memoryMib).spec().toBuilder()
+                                .spread(deployment)
+                                .build(),
+                        deployment,
+                        "",
+                        null,
+                        null)
+                .under(new Rules(
+                        Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false));
     }
 
     public static VmEntry mounting(VmEntry vm, String volume, boolean readOnly) {

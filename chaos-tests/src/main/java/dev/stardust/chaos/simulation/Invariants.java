@@ -107,7 +107,8 @@ final class Invariants {
     }
 
     void requireAllRun(String otherwise) {
-        world.picture().placements()
+        world.picture()
+                .placements()
                 .forEach((vm, place) -> require(
                         world.hosts.stream()
                                 .anyMatch(host -> host.id.equals(place.host())

@@ -17,8 +17,9 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust simulate --first 42 --seeds 1",
-        description = "Simulate leases, fencing, failover, replication and the loss of a zone under random faults, and check safety"
-                + " invariants. Then verify that the simulation detects deliberately injected bugs.")
+        description =
+                "Simulate leases, fencing, failover, replication and the loss of a zone under random faults, and check safety"
+                        + " invariants. Then verify that the simulation detects deliberately injected bugs.")
 public final class SimulateCommand implements Callable<Integer> {
     @Option(
             names = "--seeds",

@@ -60,13 +60,15 @@ final class SimulatedDeploys {
         }
         List<Op> ops = new ArrayList<>();
         wanted.forEach(vm -> ops.add(Kind.VMS.put(vm.spec().name(), vm)));
-        changes.forEach(change -> ops.addAll(assigning(change.vm(), new Placement(picture.hostNamed(change.host()), 1))));
+        changes.forEach(
+                change -> ops.addAll(assigning(change.vm(), new Placement(picture.hostNamed(change.host()), 1))));
         world.write(ops);
     }
 
     /** The scheduler's queue plans no other request until a failover is committed. */
     private static boolean isFailingOver(Picture picture) {
-        return FailoverPlan.of(picture, Instant.EPOCH).stream().anyMatch(step -> !step.to().isEmpty());
+        return FailoverPlan.of(picture, Instant.EPOCH).stream()
+                .anyMatch(step -> !step.to().isEmpty());
     }
 
     private static List<Op> assigning(String vm, Placement place) {
@@ -89,7 +91,8 @@ final class SimulatedDeploys {
             if (!(placer.place(Demand.of(picture, entry, entry.spec().needs())) instanceof Decision.Placed placed)) {
                 return false;
             }
-            ops.addAll(assigning(vm, new Placement(placed.hostId(), picture.placed(vm).epoch() + 1)));
+            ops.addAll(assigning(
+                    vm, new Placement(placed.hostId(), picture.placed(vm).epoch() + 1)));
         }
         vms.forEach(host::release);
         world.write(ops);

@@ -186,11 +186,11 @@ final class SimulatedRing {
     }
 
     SimulatedHost addHost() {
-            SimulatedHost host = new SimulatedHost(world, "new-" + stores.size());
-            world.hosts.add(host);
-            world.apply(new Txn(world.id(), List.of(), List.of(host.entry())));
-            stores.put(host.id, new SimulatedStore(world, this, host));
-            host.heal();
+        SimulatedHost host = new SimulatedHost(world, "new-" + stores.size());
+        world.hosts.add(host);
+        world.apply(new Txn(world.id(), List.of(), List.of(host.entry())));
+        stores.put(host.id, new SimulatedStore(world, this, host));
+        host.heal();
         return host;
     }
 
@@ -218,7 +218,8 @@ final class SimulatedRing {
     void removeLost() {
         world.hosts.stream()
                 .filter(host -> host.isGone() && !world.picture().living().contains(host.id))
-                .filter(host -> removesLostHosts && world.picture().index().vmsOn(host.id).isEmpty())
+                .filter(host -> removesLostHosts
+                        && world.picture().index().vmsOn(host.id).isEmpty())
                 .toList()
                 .forEach(this::remove);
     }

@@ -163,7 +163,8 @@ final class SimulatedStore {
     private NavigableMap<String, BitSet> byHolder(BitSet offered, Holders holders) {
         NavigableMap<String, BitSet> due = new TreeMap<>();
         offered.stream().forEach(chunk -> holders.of(all.shardOf(chunk))
-                .forEach(holder -> due.computeIfAbsent(holder, none -> new BitSet()).set(chunk)));
+                .forEach(holder ->
+                        due.computeIfAbsent(holder, none -> new BitSet()).set(chunk)));
         due.remove(host.id);
         return due;
     }

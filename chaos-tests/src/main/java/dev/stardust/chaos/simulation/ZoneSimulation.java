@@ -180,12 +180,16 @@ final class ZoneSimulation {
     }
 
     private List<String> voters() {
-        return world.hosts.stream().limit(Fence.LEAST_VOTERS).map(host -> host.id).toList();
+        return world.hosts.stream()
+                .limit(Fence.LEAST_VOTERS)
+                .map(host -> host.id)
+                .toList();
     }
 
     /** Leaves only one zone reachable, for less than a lease. Writes then put both copies there. */
     private void isolateZone() {
-        for (SimulatedHost host : world.hosts.stream().filter(in(anyZone()).negate()).toList()) {
+        for (SimulatedHost host :
+                world.hosts.stream().filter(in(anyZone()).negate()).toList()) {
             host.cut(false);
             world.after(6 * SECOND, host::heal);
         }
@@ -241,10 +245,9 @@ final class ZoneSimulation {
             world.run(STATUS_NS);
             if (areAllHostsReady() && lacksCapacity()) {
                 extended = true;
-                addHost(Collections.min(
-                        ZONES,
-                        Comparator.comparingLong(
-                                zone -> world.hosts.stream().filter(in(zone)).count())));
+                addHost(Collections.min(ZONES, Comparator.comparingLong(zone -> world.hosts.stream()
+                        .filter(in(zone))
+                        .count())));
             }
         }
     }

@@ -191,8 +191,9 @@ class BucketBackupTest {
         Path secret = Files.writeString(directory.resolve("secret"), "hush");
         try (BucketCluster cluster = new BucketCluster(directory.resolve("one"), 1)) {
             cluster.out("image import --name app " + DaxImage.write(directory, 1));
-            cluster.out("run -d --name db --runtime container --net none -m 32MiB --restart on-failure --durability replicated --secret k="
-                    + secret + " app sleep 999");
+            cluster.out(
+                    "run -d --name db --runtime container --net none -m 32MiB --restart on-failure --durability replicated --secret k="
+                            + secret + " app sleep 999");
             cluster.operator.shell("db", "echo unflushed >/file");
             cluster.out("pause db");
             cluster.out("cluster backup --to " + url);

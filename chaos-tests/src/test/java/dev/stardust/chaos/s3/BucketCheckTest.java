@@ -19,7 +19,8 @@ class BucketCheckTest {
     @Test
     void checkLeavesEvictedChunksInTheBucketAndRepairsDamagedOnesFromIt(
             @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws Exception {
-        String[] evicting = BucketCluster.evictingTo(S3Server.shared().url(UUID.randomUUID().toString()));
+        String[] evicting =
+                BucketCluster.evictingTo(S3Server.shared().url(UUID.randomUUID().toString()));
         try (BucketCluster cluster = new BucketCluster(directory, 1, evicting)) {
             cluster.importImage("data", 2);
             cluster.awaitEvicted();

@@ -27,11 +27,7 @@ class ZoneSimulationTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "NO_RING_ZONES, loses a chunk",
-        "NO_VOTER_SPREAD, is stranded",
-        "NO_RESERVE, is stranded"
-    })
+    @CsvSource({"NO_RING_ZONES, loses a chunk", "NO_VOTER_SPREAD, is stranded", "NO_RESERVE, is stranded"})
     void eachProtectionIsNeeded(Flaw flaw, String harm) {
         String breach = ZoneSimulation.detect(flaw).orElseThrow().breach();
         assertTrue(breach.contains(harm), breach);

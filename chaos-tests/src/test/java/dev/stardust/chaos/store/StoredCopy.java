@@ -31,7 +31,8 @@ record StoredCopy(String host, File segment, int offset, int length) {
         String content = new String(image, StandardCharsets.ISO_8859_1);
         NavigableMap<Integer, List<StoredCopy>> copies = new TreeMap<>();
         for (Member host : hosts) {
-            for (File segment : host.data().resolve("segments").toFile().listFiles((in, name) -> name.endsWith(".seg"))) {
+            for (File segment :
+                    host.data().resolve("segments").toFile().listFiles((in, name) -> name.endsWith(".seg"))) {
                 ByteBuffer bytes = ByteBuffer.wrap(read(segment)).order(ByteOrder.LITTLE_ENDIAN);
                 for (int at = 0; at + HEADER_BYTES < bytes.limit(); at += ALIGNMENT) {
                     if (isIntactRecord(bytes, at)) {

@@ -94,7 +94,8 @@ class ZonedClusterTest {
     @Order(2)
     void reserveIsReportedAndRefusesADeployThatWouldBreakIt() throws Exception {
         awaitVoterInEachZone();
-        for (String report : List.of(operator.out("cluster status"), operator.type("doctor").out())) {
+        for (String report :
+                List.of(operator.out("cluster status"), operator.type("doctor").out())) {
             for (String scope : List.of("host", "zone")) {
                 assertTrue(
                         report.matches("(?s).*reserve +the loss of any one " + scope + " would leave capacity.*"),
@@ -282,7 +283,9 @@ class ZonedClusterTest {
         NavigableMap<Integer, List<StoredCopy>> copies = StoredCopy.of(content(image), nodes.members());
         assertEquals(
                 IMAGE_BYTES,
-                copies.values().stream().mapToInt(chunk -> chunk.get(0).length()).sum(),
+                copies.values().stream()
+                        .mapToInt(chunk -> chunk.get(0).length())
+                        .sum(),
                 "the bytes of " + image + " that have a copy");
         return copies;
     }
@@ -319,7 +322,8 @@ class ZonedClusterTest {
 
     private static void awaitVoterInEachZone() {
         await("each zone has one voter", () -> operator.get("/nodes").findParents("role").stream()
-                .filter(host -> Set.of("leader", "voter").contains(host.path("role").asText()))
+                .filter(host ->
+                        Set.of("leader", "voter").contains(host.path("role").asText()))
                 .map(host -> ZONES.get(host.path("name").asText()))
                 .sorted()
                 .toList()

@@ -235,7 +235,8 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onArrived(Arrived message) {
         PutChunks request = message.request();
-        boolean misplaced = message.chunks().stream().anyMatch(chunk -> !owned.containsKey(ChunkNode.shardOf(chunk.id())));
+        boolean misplaced =
+                message.chunks().stream().anyMatch(chunk -> !owned.containsKey(ChunkNode.shardOf(chunk.id())));
         toShards(
                 new Task<>(
                         request,

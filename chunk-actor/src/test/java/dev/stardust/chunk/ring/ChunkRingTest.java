@@ -342,7 +342,8 @@ class ChunkRingTest {
             a.dead.clear();
             a.dead.add(down);
             Holders holders = new Holders(
-                    ring, zones.keySet().stream().filter(host -> !host.equals(down)).collect(Collectors.toSet()));
+                    ring,
+                    zones.keySet().stream().filter(host -> !host.equals(down)).collect(Collectors.toSet()));
             for (int shard = 0; shard < HashRing.SHARDS; shard++) {
                 List<String> written = a.node.writeOrder(ring, shard).subList(0, 2);
                 assertEquals(2, written.stream().map(zones::get).distinct().count(), written::toString);
@@ -363,7 +364,8 @@ class ChunkRingTest {
         fetch(a, List.of(id));
         List<ChunkId> both = List.of(id, Blake3.hash(owned));
         assertEquals(
-                List.of(), new CopyPass(a.node, HashRing.of(RING), Set.of("host-a", "host-b"), 0).verifiedSurplus(both));
+                List.of(),
+                new CopyPass(a.node, HashRing.of(RING), Set.of("host-a", "host-b"), 0).verifiedSurplus(both));
 
         CopyPass pass = new CopyPass(a.node, HashRing.of(RING), RING.members().keySet(), 0);
         damage(b, id, false);

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.registry;
 
-import java.io.IOException;
 import dev.stardust.cluster.background.Lane;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

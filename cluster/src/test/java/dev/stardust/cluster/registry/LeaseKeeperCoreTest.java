@@ -1,8 +1,8 @@
 package dev.stardust.cluster.registry;
 
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.registry.LeaseKeeperCore.Effect;
 import java.util.List;

@@ -96,7 +96,9 @@ class LeaseSimulationTest {
 
         private LeaseLength length() {
             return new LeaseLength(
-                    state.get(LENGTH).map(entry -> Long.parseLong(entry.value())).orElse(TTL_MS),
+                    state.get(LENGTH)
+                            .map(entry -> Long.parseLong(entry.value()))
+                            .orElse(TTL_MS),
                     List.of(state.unchanged(LENGTH)));
         }
 
@@ -252,7 +254,8 @@ class LeaseSimulationTest {
                 } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
                     untilLocalNs = confirmed.untilNs();
                 } else {
-                    assertTrue(unnoticedEnds-- > 0, world.name + ": host " + id + " gave up a lease that had not ended");
+                    assertTrue(
+                            unnoticedEnds-- > 0, world.name + ": host " + id + " gave up a lease that had not ended");
                 }
             }
         }

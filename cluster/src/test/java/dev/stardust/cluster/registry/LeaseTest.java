@@ -1,6 +1,5 @@
 package dev.stardust.cluster.registry;
 
-import java.util.function.Function;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -14,6 +13,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -128,7 +128,9 @@ class LeaseTest {
                 synchronized (registry) {
                     registry.beforeNextCommit(() -> registry.commit(TestPeers.put("length", Long.toString(ttlMs))));
                 }
-                until("the lease has its new length", () -> registry.now().leaseViews().get(0).ttlMs() == ttlMs);
+                until(
+                        "the lease has its new length",
+                        () -> registry.now().leaseViews().get(0).ttlMs() == ttlMs);
             }
             assertEquals(0, holder.losses.get());
         }

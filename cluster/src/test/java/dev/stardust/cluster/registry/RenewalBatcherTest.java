@@ -1,22 +1,23 @@
 package dev.stardust.cluster.registry;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.nio.ByteBuffer;
-import java.util.Optional;
-import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.background.Lane;
-import java.util.concurrent.CompletableFuture;
-import java.util.Collections;
-import java.util.concurrent.CompletionStage;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.UUID;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
 import static dev.stardust.cluster.registry.Eventually.get;
 import static dev.stardust.cluster.registry.Eventually.until;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class RenewalBatcherTest {
     private static final int HOSTS = 200;
@@ -38,7 +39,9 @@ class RenewalBatcherTest {
         try (TestPeers peers = new TestPeers(dir, 10_000, 20_000)) {
             List<RaftRegistry> all = peers.cluster(3);
             // Host 0 has no lease.
-            List<Op> grants = IntStream.rangeClosed(1, HOSTS).<Op>mapToObj(host -> new Op.LeaseRenew("l" + host, 1)).toList();
+            List<Op> grants = IntStream.rangeClosed(1, HOSTS)
+                    .<Op>mapToObj(host -> new Op.LeaseRenew("l" + host, 1))
+                    .toList();
             get(all.get(0).commit(new Txn("grants", List.of(), grants)));
             long firstIndex = get(all.get(0).current()).index();
 
@@ -49,13 +52,18 @@ class RenewalBatcherTest {
                 assertEquals(host != 0, get(results.get(host)).applied(), "host " + host);
             }
             RegistryState state = get(all.get(0).current());
-            assertEquals(Collections.nCopies(HOSTS, TTL_MS), state.leaseViews().stream().map(Registry.LeaseView::ttlMs).toList());
+            assertEquals(
+                    Collections.nCopies(HOSTS, TTL_MS),
+                    state.leaseViews().stream().map(Registry.LeaseView::ttlMs).toList());
             assertTrue(state.index() - firstIndex < HOSTS / 2, state.index() - firstIndex + " log entries");
 
             String leader = peers.leader();
             RaftRegistry alone = peers.running.get(leader);
-            List.copyOf(peers.running.keySet()).stream().filter(id -> !id.equals(leader)).forEach(peers::stop);
-            CompletableFuture<TxnResult> withoutMajority = alone.renew(renewal(1)).toCompletableFuture();
+            List.copyOf(peers.running.keySet()).stream()
+                    .filter(id -> !id.equals(leader))
+                    .forEach(peers::stop);
+            CompletableFuture<TxnResult> withoutMajority =
+                    alone.renew(renewal(1)).toCompletableFuture();
             until("the leader has stepped down", () -> alone.leaderTerm().isEmpty());
             assertTrue(!withoutMajority.isDone() || withoutMajority.isCompletedExceptionally());
         }
@@ -65,7 +73,8 @@ class RenewalBatcherTest {
     void aBatchInWhichALeaseExpiresAtTheLastMomentIsDeclinedAndRevivesNothing() throws Exception {
         FakeRegistry registry = new FakeRegistry();
         get(registry.commit(new Txn("grant", List.of(), List.of(new Op.LeaseRenew("l1", 1)))));
-        registry.beforeNextCommit(() -> registry.commit(new Txn("end", List.of(), List.of(new Op.LeaseEnd("l1", "expired")))));
+        registry.beforeNextCommit(
+                () -> registry.commit(new Txn("end", List.of(), List.of(new Op.LeaseEnd("l1", "expired")))));
         Lane lane = Background.shared().lane("batches");
         try {
             assertEquals(Optional.empty(), get(new RenewalBatcher(registry, lane).add(renewal(1))));
@@ -83,7 +92,10 @@ class RenewalBatcherTest {
         assertEquals(Optional.of(result), RenewalBatcher.resultIn(encoded));
         assertEquals(Optional.empty(), RenewalBatcher.resultIn(new byte[0]));
         for (long index : List.of(0L, 1L, ByteBuffer.wrap(encoded).getLong())) {
-            assertEquals(Optional.empty(), RenewalBatcher.resultIn(ByteBuffer.allocate(Long.BYTES).putLong(index).array()));
+            assertEquals(
+                    Optional.empty(),
+                    RenewalBatcher.resultIn(
+                            ByteBuffer.allocate(Long.BYTES).putLong(index).array()));
         }
     }
 }

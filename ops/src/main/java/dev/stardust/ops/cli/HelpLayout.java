@@ -46,7 +46,9 @@ final class HelpLayout {
             new Group(
                     "Hardware options",
                     "--memory --max-memory --persistent-memory --cpus --max-cpus --sockets --cpu --runtime --hypervisor --balloon --console --rng --vsock"),
-            new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret --dedup --durability"),
+            new Group(
+                    "Storage options",
+                    "--volume --disk --disk-size --cd --tmpfs --read-only --secret --dedup --durability"),
             new Group("Network options", "--net --publish --network-alias --egress --hostname --add-host --dns"),
             new Group(
                     "Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry --secure-boot"),

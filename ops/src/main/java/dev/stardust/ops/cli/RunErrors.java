@@ -26,7 +26,7 @@ final class RunErrors {
             Map.entry("disks", "--disk"),
             Map.entry("dns", "--dns"),
             Map.entry("durability", "--durability"),
-Map.entry("egress", "--egress"),
+            Map.entry("egress", "--egress"),
             Map.entry("env", "--env"),
             Map.entry("hostname", "--hostname"),
             Map.entry("hosts", "--add-host"),

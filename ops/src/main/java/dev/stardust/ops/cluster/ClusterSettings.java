@@ -1,7 +1,5 @@
 package dev.stardust.ops.cluster;
 
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -17,9 +15,11 @@ import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -64,8 +64,9 @@ public record ClusterSettings(Supplier<Member> node) {
         int hosts = picture.hosts().size();
         return switch (setting) {
             case CPU_BASELINE -> CpuBaseline.warning(value, picture);
-            case COPIES -> Optional.of("each chunk has only as many copies as the cluster has hosts, which is " + hosts)
-                    .filter(text -> Integer.parseInt(value) > hosts);
+            case COPIES ->
+                Optional.of("each chunk has only as many copies as the cluster has hosts, which is " + hosts)
+                        .filter(text -> Integer.parseInt(value) > hosts);
             default -> Optional.empty();
         };
     }

@@ -1,8 +1,7 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.cluster.membership.Hosts;
-import java.time.Duration;
 import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -18,6 +17,7 @@ import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -140,7 +140,8 @@ public record DeploymentChanges(
                     AsyncPermits permits = new AsyncPermits(MAX_OPEN_REMOVALS);
                     // Asynchronous, because a long run of removals that fail at once would overflow the stack.
                     return CompletableFuture.allOf(details.vms().stream()
-                            .map(vm -> permits.run(() -> Hosts.later(Duration.ZERO, () -> vms.remove(vm.name(), force))))
+                            .map(vm ->
+                                    permits.run(() -> Hosts.later(Duration.ZERO, () -> vms.remove(vm.name(), force))))
                             .toArray(CompletableFuture[]::new));
                 })
                 .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {

@@ -110,8 +110,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         Leader leader = node.get().leader();
         List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
         return RestoredVms.removeReplaced(node.get(), wanted.picture(), standalone)
-                .thenCompose(removed ->
-                        leader.deploy(deployment, wanted.vms(), options))
+                .thenCompose(removed -> leader.deploy(deployment, wanted.vms(), options))
                 .thenCompose(decision -> {
                     Plan accepted = SpecResolver.describe(
                             wanted, deployment, decision.decided().changes());

@@ -1,9 +1,7 @@
 package dev.stardust.ops.member;
 
-import java.util.HashSet;
-import dev.stardust.scheduler.collect.ChunkAudit;
-import java.util.function.Function;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.scheduler.collect.ChunkAudit;
 import dev.stardust.vm.actor.LocalRoots;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.HostEntry;
@@ -13,12 +11,14 @@ import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.catalog.TierPin;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Gathers the roots for a check of this host's chunks, and names their owners for users. Calls block. */
@@ -59,7 +59,9 @@ record CheckRoots(Member member) {
             disks.manifest(disk.root().hex(), disk.file().toString());
         }
         Set<String> local = Set.copyOf(disks.told());
-        return root -> replicated.contains(root) ? ChunkAudit.Share.SHARDS : local.contains(root) ? ChunkAudit.Share.ALL : ChunkAudit.Share.NONE;
+        return root -> replicated.contains(root)
+                ? ChunkAudit.Share.SHARDS
+                : local.contains(root) ? ChunkAudit.Share.ALL : ChunkAudit.Share.NONE;
     }
 
     /** Adds the roots that only the live hosts know, and returns the result. */

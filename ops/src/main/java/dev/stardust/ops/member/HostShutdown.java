@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
@@ -17,6 +16,7 @@ import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ShutdownEntry;
@@ -115,7 +115,9 @@ public final class HostShutdown implements AutoCloseable {
     private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {
         Picture picture = member.catalog().now();
         Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, self());
-        boolean failovers = known && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL) && member.registry().voters().size() >= Fence.LEAST_VOTERS;
+        boolean failovers = known
+                && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
+                && member.registry().voters().size() >= Fence.LEAST_VOTERS;
         return new Nodes.Shutdown(
                 running.stream().filter(moved).toList(),
                 asked.stream()
@@ -147,10 +149,15 @@ public final class HostShutdown implements AutoCloseable {
             return;
         }
         if (now.find(Kind.DRAINS, self()).isEmpty()) {
-            member.catalog().change("cancelling the shutdown of this host", picture -> new Change<>(
-                    List.of(picture.unchanged(Kind.DRAINS, self())),
-                    picture.find(Kind.DRAINS, self()).isEmpty() ? List.of(Kind.SHUTDOWNS.delete(self())) : List.of(),
-                    null));
+            member.catalog()
+                    .change(
+                            "cancelling the shutdown of this host",
+                            picture -> new Change<>(
+                                    List.of(picture.unchanged(Kind.DRAINS, self())),
+                                    picture.find(Kind.DRAINS, self()).isEmpty()
+                                            ? List.of(Kind.SHUTDOWNS.delete(self()))
+                                            : List.of(),
+                                    null));
         }
         lane.after(RetryPolicy.STEADY.delayMs(), this::followDrain);
     }
@@ -229,7 +236,9 @@ public final class HostShutdown implements AutoCloseable {
     }
 
     private Map<String, VmView> views() {
-        return STATUS.call(CompletionException.class::isInstance, () -> member.hostDesk().look(self()).toCompletableFuture().join());
+        return STATUS.call(
+                CompletionException.class::isInstance,
+                () -> member.hostDesk().look(self()).toCompletableFuture().join());
     }
 
     @Override

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.Inventory;
@@ -8,6 +7,7 @@ import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.MovedData;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.OfflineMove;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import java.util.function.Function;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.ScrubReport;
@@ -18,6 +17,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** One check of this host's chunks: it reads them, restores the damaged and missing ones, and removes the surplus. */
 final class StoreCheck {

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -8,6 +7,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -23,7 +23,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -172,7 +171,9 @@ public final class StoreChecks implements AutoCloseable {
                 } catch (IOException e) {
                     LOG.info("the check of the chunks was interrupted: {}", e.getMessage());
                 }
-                retryAtMs = check.isCancelled() ? 0 : System.currentTimeMillis() + Math.min(AFTER_FAILURE.delayMs(), afterMs);
+                retryAtMs = check.isCancelled()
+                        ? 0
+                        : System.currentTimeMillis() + Math.min(AFTER_FAILURE.delayMs(), afterMs);
             });
         } else if (isTrimDue(picture, nowMs)) {
             newBackground(picture).ifPresent(check -> {

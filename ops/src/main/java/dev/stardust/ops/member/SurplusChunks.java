@@ -55,10 +55,13 @@ public record SurplusChunks(Member member, long bytesPerSecond) {
         InUse inUse = new InUse(member);
         long freed = 0;
         for (int segment : member.store().segmentNumbers()) {
-            List<ChunkId> ids = member.store().chunksIn(segment).stream().filter(id -> !ring.owns(chunks.host(), ChunkNode.shardOf(id)) && !spared.test(ChunkMover.fingerprint(id))).toList();
+            List<ChunkId> ids = member.store().chunksIn(segment).stream()
+                    .filter(id -> !ring.owns(chunks.host(), ChunkNode.shardOf(id))
+                            && !spared.test(ChunkMover.fingerprint(id)))
+                    .toList();
             for (int from = 0; from < ids.size() && !cancelled.getAsBoolean(); from += BATCH) {
-                List<ChunkId> surplus = pass.verifiedSurplus(
-                        inUse.without(ids.subList(from, Math.min(ids.size(), from + BATCH))));
+                List<ChunkId> surplus =
+                        pass.verifiedSurplus(inUse.without(ids.subList(from, Math.min(ids.size(), from + BATCH))));
                 synchronized (member.chunkPlacement()) {
                     if (chunks.currentRing().epoch() != ring.epoch()
                             || !isSettled(ring, member.catalog().now())) {

@@ -55,11 +55,15 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                 .sorted()
                 .toList();
         return behind.isEmpty()
-                ? new CopyState("healthy", "all flushed writes are on " + hosts(Math.min(ring.get().replication(), picture.living().size())))
+                ? new CopyState(
+                        "healthy",
+                        "all flushed writes are on "
+                                + hosts(Math.min(
+                                        ring.get().replication(),
+                                        picture.living().size())))
                 : new CopyState(
                         due.away().isEmpty() ? "syncing" : "degraded",
-                        "chunks on " + String.join(", ", behind)
-                                + " may lack a copy: see 'stardust cluster status'");
+                        "chunks on " + String.join(", ", behind) + " may lack a copy: see 'stardust cluster status'");
     }
 
     private static String hosts(int count) {

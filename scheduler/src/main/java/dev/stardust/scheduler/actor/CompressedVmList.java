@@ -45,8 +45,8 @@ final class CompressedVmList {
         try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             byte[] json = in.readNBytes(MOST_BYTES);
             if (json.length == MOST_BYTES) {
-                throw new IllegalArgumentException(
-                        "the settings of the deployment's VMs add up to more than " + (MOST_BYTES >> 20) + " MiB: split it into several deployments");
+                throw new IllegalArgumentException("the settings of the deployment's VMs add up to more than "
+                        + (MOST_BYTES >> 20) + " MiB: split it into several deployments");
             }
             return List.of(Json.read(new String(json, StandardCharsets.UTF_8), type));
         } catch (IOException e) {

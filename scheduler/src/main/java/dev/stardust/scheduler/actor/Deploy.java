@@ -1,9 +1,9 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
@@ -44,7 +44,12 @@ public record Deploy(
     public record Part(String upload, int index, int count) {}
 
     /** A request that fits in one message. */
-    public Deploy(String deployment, byte[] packedVms, DeployOptions options, StopCause stopped, ActorRef<Scheduler.Decided> replyTo) {
+    public Deploy(
+            String deployment,
+            byte[] packedVms,
+            DeployOptions options,
+            StopCause stopped,
+            ActorRef<Scheduler.Decided> replyTo) {
         this(deployment, packedVms, options, stopped, replyTo, null);
     }
 
@@ -95,11 +100,13 @@ public record Deploy(
     }
 
     private void requireResponseFits(DeploymentPlan plan) {
-        if (replyTo != null && replyTo.path().address().hasGlobalScope()
+        if (replyTo != null
+                && replyTo.path().address().hasGlobalScope()
                 && CompressedVmList.of(plan.changes()).length > DeployParts.MAX_MESSAGE_BYTES) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot deploy " + deployment + " through this node: its plan is too large for a message between nodes."
+                    "cannot deploy " + deployment
+                            + " through this node: its plan is too large for a message between nodes."
                             + " Deploy it through the leader, which 'stardust node ls' shows, or split it into several deployments");
         }
     }

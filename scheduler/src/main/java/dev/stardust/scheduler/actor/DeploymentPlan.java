@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.StringJoiner;
-import java.nio.charset.StandardCharsets;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -35,6 +33,7 @@ import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -44,6 +43,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -204,10 +204,12 @@ public final class DeploymentPlan {
 
     private void requireStorableRevision() {
         if (revision != previous
-                && Kind.REVISIONS.write(options.revision()).getBytes(StandardCharsets.UTF_8).length > MAX_REVISION_BYTES) {
+                && Kind.REVISIONS.write(options.revision()).getBytes(StandardCharsets.UTF_8).length
+                        > MAX_REVISION_BYTES) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot deploy " + deployment + ": the file and the options are too large for the deployment's history."
+                    "cannot deploy " + deployment
+                            + ": the file and the options are too large for the deployment's history."
                             + " Name fewer VMs with --fresh-disk in each deploy, or split the file");
         }
     }

@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.List;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -9,7 +7,9 @@ import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.actor.Scheduler.Decided;
 import dev.stardust.scheduler.actor.Scheduler.Progress;
+import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -70,7 +70,8 @@ public final class Leader {
             if (decision.decided().code() != null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot deploy " + deployment + ": the leader runs an older Stardust version, which does not accept a"
+                        "cannot deploy " + deployment
+                                + ": the leader runs an older Stardust version, which does not accept a"
                                 + " deployment of this size from another node. Upgrade the leader, or deploy through it");
             }
             return send(host, deployment, parts.subList(1, parts.size()));
@@ -97,7 +98,8 @@ public final class Leader {
      * Retries if the leader has changed. That is safe, because a scheduler that is not the leader rejects a request
      * without acting on it.
      */
-    private CompletionStage<Decision> ask(String host, String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
+    private CompletionStage<Decision> ask(
+            String host, String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
         return host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request)

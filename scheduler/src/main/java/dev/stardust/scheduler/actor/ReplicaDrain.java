@@ -1,19 +1,19 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.Collection;
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.NetworkRequest;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.spec.Update;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /** Takes a replica on the cluster network out of service before a rolling update stops it. */
 final class ReplicaDrain {

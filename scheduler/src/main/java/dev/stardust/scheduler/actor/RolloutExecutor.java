@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.GuardEntry;
-import java.util.concurrent.atomic.AtomicInteger;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -21,6 +19,7 @@ import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -34,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -123,7 +123,8 @@ final class RolloutExecutor {
 
     private <T> CompletionStage<Void> each(Stream<T> steps, Function<T, CompletionStage<Void>> work) {
         return CompletableFuture.allOf(
-                steps.map(step -> limited(() -> work.apply(step)).toCompletableFuture()).toArray(CompletableFuture[]::new));
+                steps.map(step -> limited(() -> work.apply(step)).toCompletableFuture())
+                        .toArray(CompletableFuture[]::new));
     }
 
     /** Runs a request once few enough are open, unless the rollout has ended on this node by then. Calls must not nest. */
@@ -132,13 +133,16 @@ final class RolloutExecutor {
             return request.get();
         }
         // Asynchronous, because a long run of requests that complete at once would overflow the stack.
-        return permits.run(() -> CompletableFuture.completedStage(null).thenComposeAsync(turn -> {
-            writer.requireOwnership(catalog.now());
-            if (completion.isDone()) {
-                throw new HandedOver(null);
-            }
-            return request.get();
-        }, lane::execute));
+        return permits.run(() -> CompletableFuture.completedStage(null)
+                .thenComposeAsync(
+                        turn -> {
+                            writer.requireOwnership(catalog.now());
+                            if (completion.isDone()) {
+                                throw new HandedOver(null);
+                            }
+                            return request.get();
+                        },
+                        lane::execute));
     }
 
     /**
@@ -181,7 +185,8 @@ final class RolloutExecutor {
         }
         for (HostRequest order : orders) {
             // Asynchronous, because a long run of already completed steps would overflow the stack.
-            executeAndAwaitHealth(order).whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane::execute);
+            executeAndAwaitHealth(order)
+                    .whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane::execute);
         }
     }
 
@@ -233,13 +238,21 @@ final class RolloutExecutor {
         }
         record Outcome(Optional<VmView> before, VmReply reply, Optional<VmView> after) {}
         return limited(() -> fetchStatus(step).thenCompose(before -> execute(order)
-                .thenCompose(reply -> fetchStatus(step).thenApply(after -> new Outcome(before, reply, after)))))
+                        .thenCompose(reply -> fetchStatus(step).thenApply(after -> new Outcome(before, reply, after)))))
                 .thenCompose(outcome -> {
                     boolean untouched = step.change().kind() == VmChange.Kind.SAME
-                            && outcome.before().map(VmView::sinceMs).equals(outcome.after().map(VmView::sinceMs));
+                            && outcome.before()
+                                    .map(VmView::sinceMs)
+                                    .equals(outcome.after().map(VmView::sinceMs));
                     return !outcome.reply().ok() || untouched
                             ? CompletableFuture.completedStage(outcome.reply())
-                            : healthy(step, step.change().live() ? outcome.before().map(VmView::restarts).orElse(0) : 0);
+                            : healthy(
+                                    step,
+                                    step.change().live()
+                                            ? outcome.before()
+                                                    .map(VmView::restarts)
+                                                    .orElse(0)
+                                            : 0);
                 });
     }
 

@@ -271,7 +271,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             part.replyTo().tell(Decided.ELSEWHERE);
             return this;
         }
-        deployParts.completedBy(part).ifPresentOrElse(this::onRequest, () -> part.replyTo().tell(Decided.RECEIVED));
+        deployParts.completedBy(part).ifPresentOrElse(this::onRequest, () -> part.replyTo()
+                .tell(Decided.RECEIVED));
         return this;
     }
 
@@ -318,7 +319,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                                 + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
                             });
                     plan.vms().stream()
-                            .filter(vm -> taken.stream().anyMatch(locked -> locked.contains(vm)) || isRollingOut(picture, vm))
+                            .filter(vm ->
+                                    taken.stream().anyMatch(locked -> locked.contains(vm)) || isRollingOut(picture, vm))
                             .findFirst()
                             .ifPresent(vm -> {
                                 throw new ClusterException(

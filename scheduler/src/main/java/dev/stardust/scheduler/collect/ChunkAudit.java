@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.collect;
 
-import java.util.function.Function;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.Holders;
@@ -19,6 +18,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.agrona.collections.LongHashSet;
 
@@ -83,7 +83,9 @@ public final class ChunkAudit {
     public void run(Roots roots, Function<String, Share> shareOf, Set<String> skipped) throws IOException {
         roots.forEachRoot((root, owners, chunks) -> {
             share = shareOf.apply(root);
-            if ((share != Share.NONE || !damaged.isEmpty()) && !skipped.contains(root.substring(1)) && !isWhole(chunks)) {
+            if ((share != Share.NONE || !damaged.isEmpty())
+                    && !skipped.contains(root.substring(1))
+                    && !isWhole(chunks)) {
                 brokenRoots.add(root);
             }
         });
@@ -123,7 +125,9 @@ public final class ChunkAudit {
     }
 
     private boolean isWanted(ChunkId id) {
-        return share == Share.ALL || (share == Share.SHARDS && wanted.get(ChunkNode.shardOf(id))) || damaged.contains(ChunkMover.fingerprint(id));
+        return share == Share.ALL
+                || (share == Share.SHARDS && wanted.get(ChunkNode.shardOf(id)))
+                || damaged.contains(ChunkMover.fingerprint(id));
     }
 
     private void need(ChunkId id) {

@@ -123,9 +123,8 @@ public final class LossPlan {
      * so their VMs fail over in any order. A VM is safe if the others are too small or too few to fill all its hosts.
      */
     private static List<Demand> crowdedOut(List<HostView> hosts, List<Demand> demands, String source) {
-        IntSummaryStatistics all = demands.stream()
-                .mapToInt(vm -> vm.mibOn().applyAsInt(source))
-                .summaryStatistics();
+        IntSummaryStatistics all =
+                demands.stream().mapToInt(vm -> vm.mibOn().applyAsInt(source)).summaryStatistics();
         return demands.stream()
                 .filter(vm -> {
                     long otherMib = all.getSum() - vm.mibOn().applyAsInt(source);

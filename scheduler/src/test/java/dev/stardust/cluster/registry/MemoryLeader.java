@@ -1,13 +1,14 @@
 package dev.stardust.cluster.registry;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
+
 /** The cluster state of one leader's term, in memory and with the real size limits. Only this package can apply them. */
 public final class MemoryLeader implements Registry {
     private final List<Consumer<List<WatchEvent>>> watches = new CopyOnWriteArrayList<>();
@@ -45,7 +46,9 @@ public final class MemoryLeader implements Registry {
     }
 
     private <T> CompletionStage<T> respond(T value) {
-        return dead ? CompletableFuture.failedFuture(new RegistryException("the leader has died")) : CompletableFuture.completedFuture(value);
+        return dead
+                ? CompletableFuture.failedFuture(new RegistryException("the leader has died"))
+                : CompletableFuture.completedFuture(value);
     }
 
     @Override

@@ -1,28 +1,29 @@
 package dev.stardust.scheduler.actor;
 
-import java.io.IOException;
-import org.apache.pekko.serialization.jackson.JacksonObjectMapperProvider;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import java.util.Optional;
-import java.io.UncheckedIOException;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import java.util.Collection;
-import java.util.function.Consumer;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Kind;
-import java.util.Map;
 import dev.stardust.cluster.registry.MemoryLeader;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.TestCluster;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.serialization.jackson.JacksonObjectMapperProvider;
+
 /** Delivers the requests for the actors of all hosts to a function in this process. */
 final class FakeHosts implements AutoCloseable {
     private final org.apache.pekko.actor.ActorSystem system = org.apache.pekko.actor.ActorSystem.create("fake-hosts");
@@ -38,12 +39,13 @@ final class FakeHosts implements AutoCloseable {
             return Behaviors.same();
         }));
         ActorSystem<Void> typed = Adapter.toTyped(system);
-        return new Hosts(() -> typed, new HostDirectory(new MemoryLeader(directory.state(), 1)), new Hosts.Interpreter() {
-            @Override
-            public <M> ActorRef<M> to(ActorSystem<?> sender, String name, ActorRef<M> there) {
-                return actor.narrow();
-            }
-        });
+        return new Hosts(
+                () -> typed, new HostDirectory(new MemoryLeader(directory.state(), 1)), new Hosts.Interpreter() {
+                    @Override
+                    public <M> ActorRef<M> to(ActorSystem<?> sender, String name, ActorRef<M> there) {
+                        return actor.narrow();
+                    }
+                });
     }
 
     <M> ActorRef<M> spawn(Behavior<M> behavior) {

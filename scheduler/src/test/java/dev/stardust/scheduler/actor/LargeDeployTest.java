@@ -1,54 +1,56 @@
 package dev.stardust.scheduler.actor;
 
-import org.apache.pekko.actor.typed.ActorRef;
-import org.junit.jupiter.api.AfterEach;
-import java.util.Arrays;
-import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.BeforeEach;
-import java.util.function.BooleanSupplier;
-import dev.stardust.vm.catalog.Catalog;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.MemoryLeader;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
-import java.util.stream.Collectors;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Update;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.cluster.membership.Hosts;
-import java.util.stream.IntStream;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.cluster.registry.MemoryLeader;
-import dev.stardust.vm.catalog.NetworkMember;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.RolloutEntry;
-import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
-import java.util.UUID;
-import dev.stardust.vm.spec.Update;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmView;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+
 /** Deploys that fit neither in a transaction nor in a message, through the real scheduler on fake hosts. */
 class LargeDeployTest {
     private static final int FRAME_BYTES = 256 << 10;
@@ -91,7 +93,8 @@ class LargeDeployTest {
         next.dieWhen(dies);
         store = next;
         catalog = Catalog.of(next);
-        Hosts hosts = fake.connect(hostIds, message -> receive(message, next.leaderTerm().isPresent()));
+        Hosts hosts = fake.connect(
+                hostIds, message -> receive(message, next.leaderTerm().isPresent()));
         scheduler = fake.spawn(Scheduler.create(catalog, hosts));
         client = new Leader(() -> Optional.of(hostIds.get(0)), hosts);
     }
@@ -106,18 +109,24 @@ class LargeDeployTest {
     private void receive(Object message, boolean fromLeader) {
         if (message instanceof Scheduler.Command command) {
             if (command instanceof Deploy deploy) {
-                largestMessageBytes.accumulateAndGet(deploy.packedVms().length + Json.write(deploy.options()).length(), Math::max);
+                largestMessageBytes.accumulateAndGet(
+                        deploy.packedVms().length + Json.write(deploy.options()).length(), Math::max);
             }
             scheduler.tell(command);
         } else if (message instanceof HostActor.Describe describe) {
-            List<VmView> views = Stream.of(describe.vm()).filter(running::containsKey).map(FakeHosts::running).toList();
+            List<VmView> views = Stream.of(describe.vm())
+                    .filter(running::containsKey)
+                    .map(FakeHosts::running)
+                    .toList();
             describe.replyTo().tell(new HostActor.HostReport("", views, false));
         } else if (message instanceof HostActor.StartVm start) {
             start.replyTo().tell(run(start.spec(), fromLeader));
         } else if (message instanceof HostActor.RunAs change) {
-            change.replyTo().tell(running.containsKey(change.vm())
-                    ? run(change.spec(), fromLeader)
-                    : VmReply.failed(change.vm(), ErrorCode.NOT_FOUND, "no such VM"));
+            change.replyTo()
+                    .tell(
+                            running.containsKey(change.vm())
+                                    ? run(change.spec(), fromLeader)
+                                    : VmReply.failed(change.vm(), ErrorCode.NOT_FOUND, "no such VM"));
         } else if (message instanceof HostActor.Act act) {
             if (fromLeader) {
                 running.remove(act.vm());
@@ -148,7 +157,8 @@ class LargeDeployTest {
     private CompletableFuture<Leader.Decision> deploy(String update, int memoryMib) {
         String text = "name: d\nnetwork: n\n" + update + "\nvms:\n"
                 + IntStream.range(0, GROUPS)
-                        .mapToObj(i -> "- {name: g" + i + ", count: " + count / GROUPS + ", memory: " + memoryMib + "MiB}\n")
+                        .mapToObj(i ->
+                                "- {name: g" + i + ", count: " + count / GROUPS + ", memory: " + memoryMib + "MiB}\n")
                         .collect(Collectors.joining());
         DeploymentSpec file = DeploymentSpec.parse("d.yaml", text, Map.of());
         List<VmEntry> vms = file.vms().stream()
@@ -156,7 +166,8 @@ class LargeDeployTest {
                 .toList();
         Revision revision = Revision.of("d.yaml", text, Map.of(), "deploy", true, Set.of());
         restarts.set(0);
-        return client.deploy("d", vms, new DeployOptions(true, Set.of(), false, file.update(), revision, null, Set.of()))
+        return client.deploy(
+                        "d", vms, new DeployOptions(true, Set.of(), false, file.update(), revision, null, Set.of()))
                 .toCompletableFuture();
     }
 
@@ -169,7 +180,8 @@ class LargeDeployTest {
     private void awaitNoRollout() throws InterruptedException {
         until("the rollout and its steps are deleted", () -> {
             Picture now = catalog.now();
-            return now.all(Kind.ROLLOUTS).isEmpty() && now.all(Kind.ROLLOUT_STEPS).isEmpty();
+            return now.all(Kind.ROLLOUTS).isEmpty()
+                    && now.all(Kind.ROLLOUT_STEPS).isEmpty();
         });
     }
 
@@ -178,11 +190,16 @@ class LargeDeployTest {
         Picture now = catalog.now();
         DeploymentStatus status = DeploymentStatus.of(now, "d");
         assertEquals(revision, status.revision());
-        assertEquals(Map.of(memoryMib, (long) count), running.values().stream().collect(Collectors.groupingBy(mib -> mib, Collectors.counting())));
+        assertEquals(
+                Map.of(memoryMib, (long) count),
+                running.values().stream().collect(Collectors.groupingBy(mib -> mib, Collectors.counting())));
         assertEquals(
                 Map.of(List.of(memoryMib, revision, true), (long) count),
-                now.vms().values().stream().collect(Collectors.groupingBy(
-                        vm -> Arrays.<Object>asList(vm.spec().memoryMib(), status.revisionOf(now, vm), status.isUpToDate(vm)), Collectors.counting())));
+                now.vms().values().stream()
+                        .collect(Collectors.groupingBy(
+                                vm -> Arrays.<Object>asList(
+                                        vm.spec().memoryMib(), status.revisionOf(now, vm), status.isUpToDate(vm)),
+                                Collectors.counting())));
         assertEquals(count, NetworkMember.all(now).size());
     }
 
@@ -248,7 +265,9 @@ class LargeDeployTest {
 
         awaitNoRollout();
         for (String vm : catalog.now().vms().keySet()) {
-            client.decide("removing", replyTo -> new Remove(vm, true, replyTo)).toCompletableFuture().join();
+            client.decide("removing", replyTo -> new Remove(vm, true, replyTo))
+                    .toCompletableFuture()
+                    .join();
         }
         assertEquals(Map.of(), running);
         assertEquals(Map.of(), catalog.now().vms());
@@ -257,29 +276,46 @@ class LargeDeployTest {
     @Test
     void theLargestDeployAndItsRefusalsFitInMessages() {
         count = DeploymentSpec.MAX_VMS;
-        String refusal = Causes.text(assertThrows(CompletionException.class, () -> deploy("", 10_000).join()));
-        assertTrue(refusal.startsWith("cannot place g0-101: ") && refusal.length() < FRAME_BYTES / 4, refusal.substring(0, 40));
+        String refusal = Causes.text(
+                assertThrows(CompletionException.class, () -> deploy("", 10_000).join()));
+        assertTrue(
+                refusal.startsWith("cannot place g0-101: ") && refusal.length() < FRAME_BYTES / 4,
+                refusal.substring(0, 40));
         assertTrue(largestMessageBytes.get() < FRAME_BYTES, largestMessageBytes + " bytes");
     }
 
     @Test
     void optionsThatDoNotFitInTheHistoryAreRefusedBeforeAnythingIsStored() {
-        List<VmEntry> vms = IntStream.range(0, 1_100).mapToObj(i -> TestCluster.entry("v".repeat(58) + i, 8)).toList();
+        List<VmEntry> vms = IntStream.range(0, 1_100)
+                .mapToObj(i -> TestCluster.entry("v".repeat(58) + i, 8))
+                .toList();
         Set<String> names = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
         Revision revision = Revision.of("d.yaml", "", Map.of(), "deploy", true, names);
         DeployOptions options = new DeployOptions(true, names, false, null, revision, null, Set.of());
-        String refusal = assertThrows(ClusterException.class, () -> DeploymentPlan.of(catalog.now(), "d", vms, options)).getMessage();
+        String refusal = assertThrows(ClusterException.class, () -> DeploymentPlan.of(catalog.now(), "d", vms, options))
+                .getMessage();
         assertTrue(refusal.contains("Name fewer VMs with --fresh-disk"), refusal);
     }
 
     @Test
     void thePartsOfADeployRestoreItsOptionsAndNeedTheirPredecessors() {
-        Set<String> live = IntStream.range(0, 5_000).mapToObj(i -> "v".repeat(50) + i).collect(Collectors.toSet());
+        Set<String> live =
+                IntStream.range(0, 5_000).mapToObj(i -> "v".repeat(50) + i).collect(Collectors.toSet());
         Revision revision = Revision.of("d.yaml", "text", Map.of("v", 2), "deploy", true, Set.of());
         DeployOptions options = new DeployOptions(
-                true, Set.of("v"), false, new Update(2, 0, 9, true, false), revision, "plan", Set.of("v"), List.of(new DiskResize("a", 1, "b", 2, "c")), live);
+                true,
+                Set.of("v"),
+                false,
+                new Update(2, 0, 9, true, false),
+                revision,
+                "plan",
+                Set.of("v"),
+                List.of(new DiskResize("a", 1, "b", 2, "c")),
+                live);
         List<VmEntry> vms = List.of(TestCluster.entry("v", 8));
-        List<Deploy> parts = DeployParts.split("d", vms, options).stream().map(part -> fake.overTheWire(part.apply(null))).toList();
+        List<Deploy> parts = DeployParts.split("d", vms, options).stream()
+                .map(part -> fake.overTheWire(part.apply(null)))
+                .toList();
 
         DeployParts leader = new DeployParts();
         assertFalse(leader.add(parts.get(1)));
@@ -289,6 +325,9 @@ class LargeDeployTest {
         Deploy whole = leader.completedBy(parts.get(1)).orElseThrow();
         assertEquals(vms, CompressedVmList.open(whole.packedVms()));
         assertEquals(Json.write(options), Json.write(whole.options()));
-        assertThrows(IllegalArgumentException.class, () -> parts.get(0).plan(catalog.now()), "an older leader refuses a part");
+        assertThrows(
+                IllegalArgumentException.class,
+                () -> parts.get(0).plan(catalog.now()),
+                "an older leader refuses a part");
     }
 }

@@ -1,32 +1,34 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.ArrayList;
-import dev.stardust.migration.core.Attempt;
-import dev.stardust.cluster.registry.Change;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.scheduler.placement.RebalancePlan;
+import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.vm.catalog.Kind;
-import java.util.List;
 import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Placement;
-import dev.stardust.scheduler.placement.RebalancePlan;
-import java.util.Set;
-import dev.stardust.migration.core.Terms;
-import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.junit.jupiter.api.Test;
+
 /** Automatic rebalancing of VMs that have volumes. */
 class VolumeRebalanceTest {
     private final TestCluster cluster = new TestCluster()
@@ -51,7 +53,9 @@ class VolumeRebalanceTest {
         if (migrationsFail) {
             return CompletableFuture.failedFuture(new ClusterException(ErrorCode.REFUSED, "no capacity"));
         }
-        cluster.commit(new RebalanceMove(new Move(attempt, why, null)).plan(cluster.picture()).change());
+        cluster.commit(new RebalanceMove(new Move(attempt, why, null))
+                .plan(cluster.picture())
+                .change());
         List<Op> moved = List.of(Kind.PLACEMENTS.put(vm, new Placement(attempt.target(), 2)), Kind.BOOKINGS.delete(vm));
         Txn commit = VolumeEntry.along(new Txn("commit", List.of(), moved), vm, cluster.state());
         cluster.commit(new Change<>(commit.when(), commit.then(), null));
@@ -60,7 +64,9 @@ class VolumeRebalanceTest {
 
     private CompletionStage<?> copy(OfflineMove move) {
         log.add("copy " + move.volumes());
-        cluster.commit(new MoveOffline(move, Set.of(), Terms.USUAL, null).plan(cluster.picture()).change());
+        cluster.commit(new MoveOffline(move, Set.of(), Terms.USUAL, null)
+                .plan(cluster.picture())
+                .change());
         cluster.commit(move.commit(cluster.picture()));
         cluster.commit(move.release(cluster.picture(), ""));
         return CompletableFuture.completedFuture(null);
@@ -71,7 +77,8 @@ class VolumeRebalanceTest {
         try (FakeHosts fake = new FakeHosts()) {
             Hosts hosts = fake.connect(List.of("a", "b"), message -> {
                 if (message instanceof HostActor.Describe describe) {
-                    describe.replyTo().tell(new HostActor.HostReport("a", List.of(FakeHosts.running(describe.vm())), false));
+                    describe.replyTo()
+                            .tell(new HostActor.HostReport("a", List.of(FakeHosts.running(describe.vm())), false));
                 } else if (message instanceof GuestRequest.LookAtDevices look) {
                     look.replyTo().tell(new DeviceReports(List.of(), ""));
                 }
@@ -108,8 +115,11 @@ class VolumeRebalanceTest {
         add("y", true);
         List<RebalancePlan.Step> moves = propose().moves();
         assertEquals(1, moves.size());
-        long percent = Math.round(100.0 * 2 * cluster.picture().costMib(cluster.picture().vms().get("x"), "b") / 1024);
-        assertTrue(moves.get(0).why().contains("rises from 0 % to " + percent + " %"), moves.get(0).why());
+        long percent = Math.round(
+                100.0 * 2 * cluster.picture().costMib(cluster.picture().vms().get("x"), "b") / 1024);
+        assertTrue(
+                moves.get(0).why().contains("rises from 0 % to " + percent + " %"),
+                moves.get(0).why());
         move(moves.get(0));
         assertEquals(List.of("copy [data]", "migrate x", "migrate y"), log);
         assertTrue(Rebalancer.hasMovedRecently(cluster.picture(), "y"));
@@ -121,7 +131,9 @@ class VolumeRebalanceTest {
         cluster.vm(pinned(TestCluster.mounting(TestCluster.entry("y", 100), "data", true)), "a");
         Balance.Proposal proposal = propose();
         assertEquals(List.of(), proposal.moves());
-        assertEquals("it shares a volume with y, which stays: it was started with --host", proposal.staying().get("x"));
+        assertEquals(
+                "it shares a volume with y, which stays: it was started with --host",
+                proposal.staying().get("x"));
     }
 
     @Test

@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.load;
 
-import dev.stardust.vm.catalog.ArrivalEntry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.scheduler.TestCluster;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.CpuUseEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Placement;
@@ -67,7 +67,9 @@ class CpuReportTest {
     void theLoadMovesWithItsVmAtOnceAndEndsWhenItStops() {
         run("a", 200, 1_400, Map.of("x", HALF_STARVED));
         int before = load("a");
-        cluster.write(Kind.PLACEMENTS.put("x", new Placement("b", 2)), Kind.ARRIVALS.put("x", new ArrivalEntry(2, "", null, null, "a", 0L)));
+        cluster.write(
+                Kind.PLACEMENTS.put("x", new Placement("b", 2)),
+                Kind.ARRIVALS.put("x", new ArrivalEntry(2, "", null, null, "a", 0L)));
         run("a", 1, 2_000, Map.of());
         assertEquals(List.of(0, before), List.of(load("a"), load("b")));
         run("b", 1, 1_400, Map.of("x", HALF_STARVED));

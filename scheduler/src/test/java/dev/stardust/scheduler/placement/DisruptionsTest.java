@@ -1,24 +1,27 @@
 package dev.stardust.scheduler.placement;
 
-import org.junit.jupiter.api.BeforeEach;
-import java.util.Collections;
-import java.util.Comparator;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.vm.actor.GuestView;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.actor.GuestView;
+import dev.stardust.vm.catalog.Picture;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
 import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
-import dev.stardust.vm.actor.VmView;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+
 /** Moves that need a restart respect a deployment's {@code maxUnavailable}. */
 class DisruptionsTest {
-    private final TestCluster cluster = new TestCluster().host("a", 2, 1024).host("b", 2, 1024).host("c", 2, 1024);
+    private final TestCluster cluster =
+            new TestCluster().host("a", 2, 1024).host("b", 2, 1024).host("c", 2, 1024);
     private final Map<String, VmView> views = new HashMap<>();
 
     @BeforeEach
@@ -40,14 +43,16 @@ class DisruptionsTest {
 
     private List<DrainPlan.Fate> fates(DrainEntry drain) {
         Picture picture = cluster.picture();
-        return new DrainPlan(picture, "a", drain, views, 0).within(new Disruptions(picture, views)).vms().stream()
-                .sorted(Comparator.comparing(DrainPlan.Step::vm))
-                .map(DrainPlan.Step::fate)
-                .toList();
+        return new DrainPlan(picture, "a", drain, views, 0)
+                .within(new Disruptions(picture, views)).vms().stream()
+                        .sorted(Comparator.comparing(DrainPlan.Step::vm))
+                        .map(DrainPlan.Step::fate)
+                        .toList();
     }
 
     private long restartsAtOnce() {
-        return Collections.frequency(fates(new DrainEntry(null).allowingRestart().restarting("x").restarting("y")), DrainPlan.Fate.QUEUED);
+        return Collections.frequency(
+                fates(new DrainEntry(null).allowingRestart().restarting("x").restarting("y")), DrainPlan.Fate.QUEUED);
     }
 
     @Test
@@ -83,6 +88,8 @@ class DisruptionsTest {
         report("y", "running", "unhealthy", true);
         Disruptions limits = new Disruptions(cluster.picture(), views);
         assertEquals(Optional.empty(), limits.obstacle(Set.of("y"), Set.of()));
-        assertEquals(Optional.of("it waits until y is available, because deployment web has maxUnavailable: 1"), limits.obstacle(Set.of("x"), Set.of()));
+        assertEquals(
+                Optional.of("it waits until y is available, because deployment web has maxUnavailable: 1"),
+                limits.obstacle(Set.of("x"), Set.of()));
     }
 }

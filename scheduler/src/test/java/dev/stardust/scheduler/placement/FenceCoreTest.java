@@ -1,18 +1,20 @@
 package dev.stardust.scheduler.placement;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.vm.catalog.ClusterSetting;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
 import java.util.concurrent.TimeUnit;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+import org.junit.jupiter.api.Test;
+
 /** The fence for each length of the lease. */
 class FenceCoreTest {
     @Test
@@ -42,6 +44,7 @@ class FenceCoreTest {
                         ClusterSetting.RESERVE, List.of("on", "rack"))
                 .forEach((setting, values) -> values.forEach(value -> assertEquals(
                         ErrorCode.USAGE,
-                        assertThrows(ClusterException.class, () -> setting.set(value), value).code())));
+                        assertThrows(ClusterException.class, () -> setting.set(value), value)
+                                .code())));
     }
 }

@@ -1,17 +1,19 @@
 package dev.stardust.scheduler.placement;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.vm.actor.LeftMemories;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.actor.LeftMemories;
-import java.util.List;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
 import dev.stardust.vm.catalog.VmEntry;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
 /** The bytes that a migration sends to each target, and the target that rebalancing therefore prefers. */
 class MoveCostTest {
     private static final long OWN_BYTES = 100 << 20;
@@ -27,7 +29,9 @@ class MoveCostTest {
 
     private static VmEntry onImage(String name, int memoryMib) {
         VmEntry vm = TestCluster.entry(name, memoryMib);
-        return vm.with(vm.spec().toBuilder().disks(List.of(new ResolvedSpec.Disk("image", false, null))).build());
+        return vm.with(vm.spec().toBuilder()
+                .disks(List.of(new ResolvedSpec.Disk("image", false, null)))
+                .build());
     }
 
     private RebalancePlan.Step move(long nowMs) {
@@ -49,7 +53,8 @@ class MoveCostTest {
 
     @Test
     void aVmPrefersAHostThatHasItsImage() {
-        cluster.write(new Op.Put(Kind.IMAGES.key("debian"), "{\"manifest\":\"image\",\"sizeBytes\":" + IMAGE_BYTES + "}"));
+        cluster.write(
+                new Op.Put(Kind.IMAGES.key("debian"), "{\"manifest\":\"image\",\"sizeBytes\":" + IMAGE_BYTES + "}"));
         assertEquals(OWN_BYTES + IMAGE_BYTES / 2, move(0).bytes(), "each host has half of all chunks");
         cluster.vm(onImage("y", 16), "c");
         assertEquals(List.of("c", OWN_BYTES), List.of(move(0).to(), move(0).bytes()));

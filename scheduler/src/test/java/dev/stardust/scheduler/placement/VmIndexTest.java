@@ -1,41 +1,43 @@
 package dev.stardust.scheduler.placement;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.sun.management.ThreadMXBean;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.MemoryLeader;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.scheduler.actor.Deploy;
+import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.vm.catalog.AddressEntry;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.ClusterSetting;
-import java.util.stream.Collectors;
 import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.scheduler.actor.Deploy;
-import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.lang.management.ManagementFactory;
-import java.util.Map;
-import dev.stardust.cluster.registry.MemoryLeader;
 import dev.stardust.vm.catalog.MemoryUseEntry;
 import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
-import java.util.Random;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
-import java.util.Set;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
-import com.sun.management.ThreadMXBean;
-import java.util.TreeMap;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+import java.lang.management.ManagementFactory;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
 /** The index of the VMs, and the host views that are built from it. */
 class VmIndexTest {
     private static final List<String> HOSTS = List.of("a", "b", "c");
@@ -54,36 +56,73 @@ class VmIndexTest {
     private static Op anyOp(Random random, long revision) {
         String vm = any(random, VMS);
         String host = any(random, HOSTS);
-        Op.Put put = (Op.Put) switch (random.nextInt(16)) {
-            case 0, 1 -> Kind.VMS.put(vm, anyVm(random, vm));
-            case 2, 3 -> Kind.PLACEMENTS.put(vm, new Placement(host, 1));
-            case 4 -> Kind.RESIZES.put(vm, new ResizeEntry("r", anyVm(random, vm), 1));
-            case 5 -> Kind.BOOKINGS.put(vm, new MoveEntry("m" + random.nextInt(2), host, null));
-            case 6 -> Kind.MIGRATIONS.put(vm, new MoveEntry("m" + random.nextInt(2), host, random.nextBoolean() ? "open" : "committed"));
-            case 7 -> Kind.ARRIVALS.put(vm, new ArrivalEntry(1, "", null, null, host, 0L));
-            case 8 -> Kind.CPU_USE.put(host, new CpuUseEntry(random.nextInt(500), Map.of(vm, new CpuUseEntry.Use(random.nextInt(900), 50))));
-            case 9 -> Kind.MEMORY_USE.put(host, new MemoryUseEntry(random.nextLong(revision + 1), random.nextInt(900), Map.of(vm, 90), ""));
-            case 10 -> ClusterSetting.OVERCOMMIT.set("on");
-            case 11 -> Kind.ROLLOUTS.put("d", new RolloutEntry("r", RolloutEntry.State.values()[random.nextInt(3)], null, null, 1, 2, null, "", null));
-            case 12 -> Kind.ROLLOUT_STEPS.put("d/" + vm, new RolloutEntry.Step(RolloutEntry.Stage.WAITING, anyVm(random, vm)));
-            case 13 -> Kind.VOLUMES.put(any(random, VOLUMES), new VolumeEntry(host, 64));
-            case 14 -> Kind.ADDRESSES.put(vm, new AddressEntry("10.212.9." + random.nextInt(4), null));
-            default -> Kind.HOSTS.put(host, new TestCluster().host(host, 2, 512 << random.nextInt(3)).picture().hosts().get(host));
-        };
+        Op.Put put = (Op.Put)
+                switch (random.nextInt(16)) {
+                    case 0, 1 -> Kind.VMS.put(vm, anyVm(random, vm));
+                    case 2, 3 -> Kind.PLACEMENTS.put(vm, new Placement(host, 1));
+                    case 4 -> Kind.RESIZES.put(vm, new ResizeEntry("r", anyVm(random, vm), 1));
+                    case 5 -> Kind.BOOKINGS.put(vm, new MoveEntry("m" + random.nextInt(2), host, null));
+                    case 6 ->
+                        Kind.MIGRATIONS.put(
+                                vm,
+                                new MoveEntry(
+                                        "m" + random.nextInt(2), host, random.nextBoolean() ? "open" : "committed"));
+                    case 7 -> Kind.ARRIVALS.put(vm, new ArrivalEntry(1, "", null, null, host, 0L));
+                    case 8 ->
+                        Kind.CPU_USE.put(
+                                host,
+                                new CpuUseEntry(
+                                        random.nextInt(500), Map.of(vm, new CpuUseEntry.Use(random.nextInt(900), 50))));
+                    case 9 ->
+                        Kind.MEMORY_USE.put(
+                                host,
+                                new MemoryUseEntry(
+                                        random.nextLong(revision + 1), random.nextInt(900), Map.of(vm, 90), ""));
+                    case 10 -> ClusterSetting.OVERCOMMIT.set("on");
+                    case 11 ->
+                        Kind.ROLLOUTS.put(
+                                "d",
+                                new RolloutEntry(
+                                        "r",
+                                        RolloutEntry.State.values()[random.nextInt(3)],
+                                        null,
+                                        null,
+                                        1,
+                                        2,
+                                        null,
+                                        "",
+                                        null));
+                    case 12 ->
+                        Kind.ROLLOUT_STEPS.put(
+                                "d/" + vm, new RolloutEntry.Step(RolloutEntry.Stage.WAITING, anyVm(random, vm)));
+                    case 13 -> Kind.VOLUMES.put(any(random, VOLUMES), new VolumeEntry(host, 64));
+                    case 14 -> Kind.ADDRESSES.put(vm, new AddressEntry("10.212.9." + random.nextInt(4), null));
+                    default ->
+                        Kind.HOSTS.put(
+                                host,
+                                new TestCluster()
+                                        .host(host, 2, 512 << random.nextInt(3))
+                                        .picture()
+                                        .hosts()
+                                        .get(host));
+                };
         return random.nextInt(5) == 0 ? new Op.Delete(put.key()) : put;
     }
 
     private static List<Object> scanned(Picture picture, String host) {
         boolean overcommits = Overcommit.appliesTo(picture, host);
         MemoryUseEntry use = overcommits ? picture.all(Kind.MEMORY_USE).get(host) : null;
-        int usedMib = (overcommits ? picture.hosts().get(host).memoryMib() * 15 / 100 : 0) + (use == null ? 0 : use.usedMib());
+        int usedMib = (overcommits ? picture.hosts().get(host).memoryMib() * 15 / 100 : 0)
+                + (use == null ? 0 : use.usedMib());
         int count = 0;
         CpuNeed cpus = new CpuNeed(0, CpuUseEntry.of(picture, host).other());
         Map<String, Integer> groups = new TreeMap<>();
         for (VmEntry vm : picture.vms().values()) {
             String name = vm.spec().name();
             boolean here = picture.isOn(name, host);
-            if (!here && !(picture.placements().containsKey(name) && picture.goingTo(name).equals(Optional.of(host)))) {
+            if (!here
+                    && !(picture.placements().containsKey(name)
+                            && picture.goingTo(name).equals(Optional.of(host)))) {
                 continue;
             }
             if (here && use == null) {
@@ -92,7 +131,8 @@ class VmIndexTest {
                 usedMib += Overcommit.needMib(picture, vm, host);
             }
             count += here ? 1 : 0;
-            cpus = cpus.plus(new CpuNeed(picture.reservedCpus(vm), CpuUseEntry.ofVm(picture, name).wanted()));
+            cpus = cpus.plus(new CpuNeed(
+                    picture.reservedCpus(vm), CpuUseEntry.ofVm(picture, name).wanted()));
             groups.merge(vm.group(), 1, Integer::sum);
         }
         groups.remove("");
@@ -111,13 +151,18 @@ class VmIndexTest {
             MemoryLeader store = new MemoryLeader(start.state(), 1);
             Catalog catalog = Catalog.of(store);
             for (int step = 0; step < 80; step++) {
-                List<Op> ops = Stream.generate(() -> anyOp(random, store.now().revision())).limit(1 + random.nextInt(4)).toList();
+                List<Op> ops = Stream.generate(() -> anyOp(random, store.now().revision()))
+                        .limit(1 + random.nextInt(4))
+                        .toList();
                 store.commit(new Txn("t" + step, List.of(), ops));
                 Picture picture = catalog.now();
                 String where = "seed " + seed + ", step " + step;
                 assertEquals(Picture.of(store.now()).index(), picture.index(), where);
                 for (HostView host : HostView.of(picture)) {
-                    assertEquals(scanned(picture, host.id()), List.of(host.usedMib(), host.vms(), host.cpus().taken(), host.groups(), host.volumes()), where);
+                    assertEquals(
+                            scanned(picture, host.id()),
+                            List.of(host.usedMib(), host.vms(), host.cpus().taken(), host.groups(), host.volumes()),
+                            where);
                 }
             }
         }
@@ -126,11 +171,15 @@ class VmIndexTest {
     @Test
     void anIncompleteEntryBlocksPlacementsUntilItIsRemoved() {
         TestCluster cluster = new TestCluster().host("a", 2, 1024).vm("x", "a", 64);
-        cluster.write(new Op.Put("vms/x", "{\"spec\":{\"name\":\"x\",\"memoryMib\":64,\"cpus\":1,\"disks\":[]},\"deployment\":\"\"}"));
+        cluster.write(new Op.Put(
+                "vms/x", "{\"spec\":{\"name\":\"x\",\"memoryMib\":64,\"cpus\":1,\"disks\":[]},\"deployment\":\"\"}"));
         Picture picture = cluster.picture();
-        String why = assertThrows(ClusterException.class, () -> HostView.of(picture)).getMessage();
+        String why =
+                assertThrows(ClusterException.class, () -> HostView.of(picture)).getMessage();
         assertTrue(why.contains("incomplete entry for VM x"), why);
-        assertEquals(0, HostView.of(picture.with(List.of(Kind.VMS.delete("x")))).get(0).vms());
+        assertEquals(
+                0,
+                HostView.of(picture.with(List.of(Kind.VMS.delete("x")))).get(0).vms());
     }
 
     /** Counts allocated bytes, which unlike time do not depend on the machine's load. */
@@ -144,10 +193,15 @@ class VmIndexTest {
                     .write(
                             Kind.VOLUMES.put("data" + i, new VolumeEntry(host, 64)),
                             Kind.REVISIONS.put(Revision.name("d" + i, 1), file),
-                            Kind.ADDRESSES.put("v" + i, new AddressEntry("10.212." + (9 + i / 256) + "." + i % 256, null)));
+                            Kind.ADDRESSES.put(
+                                    "v" + i, new AddressEntry("10.212." + (9 + i / 256) + "." + i % 256, null)));
         }
         Picture picture = cluster.picture();
-        Deploy deploy = Deploy.of("new", List.of(TestCluster.mounting(TestCluster.replica("new", "new", 8), "fresh", false)), DeployOptions.CAREFUL, null);
+        Deploy deploy = Deploy.of(
+                "new",
+                List.of(TestCluster.mounting(TestCluster.replica("new", "new", 8), "fresh", false)),
+                DeployOptions.CAREFUL,
+                null);
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         long least = Long.MAX_VALUE;
         for (int round = 0; round < 5; round++) {

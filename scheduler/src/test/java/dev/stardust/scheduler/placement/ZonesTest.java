@@ -1,35 +1,37 @@
 package dev.stardust.scheduler.placement;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
-import java.util.Collections;
-import java.util.stream.Collectors;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.ring.Zones;
+import dev.stardust.scheduler.TestCluster;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
-import dev.stardust.cluster.protocol.ErrorCode;
-import org.junit.jupiter.api.function.Executable;
+import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostLabels;
-import java.time.Instant;
-import java.util.stream.IntStream;
 import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VmEntry;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import dev.stardust.scheduler.TestCluster;
-import dev.stardust.scheduler.actor.VmChange;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.cluster.ring.Zones;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+import org.junit.jupiter.api.function.Executable;
+
 /** Spreading over zones, and the capacity that the loss of a host or a zone needs. */
 class ZonesTest {
     /** A host's zone is the first letter of its name. */
@@ -44,13 +46,19 @@ class ZonesTest {
     }
 
     private static List<String> deploy(TestCluster cluster, int count, int memoryMib) {
-        List<VmEntry> vms = IntStream.rangeClosed(1, count).mapToObj(i -> replica(i, memoryMib)).toList();
-        return DeploymentPlan.of(cluster.picture(), "web", vms, DeployOptions.CAREFUL).changes().stream().map(VmChange::host).toList();
+        List<VmEntry> vms = IntStream.rangeClosed(1, count)
+                .mapToObj(i -> replica(i, memoryMib))
+                .toList();
+        return DeploymentPlan.of(cluster.picture(), "web", vms, DeployOptions.CAREFUL).changes().stream()
+                .map(VmChange::host)
+                .toList();
     }
 
     @Test
     void replicasFillTheZonesEvenlyAndThenTheirHosts() {
-        assertEquals(List.of("a1", "b1", "c1", "a2", "b1", "c1"), deploy(cluster("a1", "a2", "a3", "a4", "b1", "c1"), 6, 64));
+        assertEquals(
+                List.of("a1", "b1", "c1", "a2", "b1", "c1"),
+                deploy(cluster("a1", "a2", "a3", "a4", "b1", "c1"), 6, 64));
     }
 
     @Test
@@ -60,20 +68,31 @@ class ZonesTest {
 
     /** The emptiest target is in the zone of the other replica. */
     private static TestCluster withReplicaOnB1() {
-        return cluster("a1", "a2", "b1", "b2").vm(replica(1, 64), "a1").vm(replica(2, 64), "b1").vm("other", "b2", 500);
+        return cluster("a1", "a2", "b1", "b2")
+                .vm(replica(1, 64), "a1")
+                .vm(replica(2, 64), "b1")
+                .vm("other", "b2", 500);
     }
 
     @Test
     void aDrainKeepsTheSpread() {
         VmView view = new VmView("web-2", "running", "", 1, 0, "", 0, "", null, null);
-        assertEquals("b2", DrainPlan.of(withReplicaOnB1().picture(), "b1", Map.of("web-2", view), 0).get(0).to());
+        assertEquals(
+                "b2",
+                DrainPlan.of(withReplicaOnB1().picture(), "b1", Map.of("web-2", view), 0)
+                        .get(0)
+                        .to());
     }
 
     @Test
     void aFailoverKeepsTheSpread() {
-        TestCluster cluster = withReplicaOnB1().write(
-                Kind.ALIVE.delete("b1"), Kind.FENCED.put("b1", true), Kind.GUARDS.put("web-2", new GuardEntry(new Placement("b1", 1), false)));
-        assertEquals("b2", FailoverPlan.of(cluster.picture(), Instant.EPOCH).get(0).to());
+        TestCluster cluster = withReplicaOnB1()
+                .write(
+                        Kind.ALIVE.delete("b1"),
+                        Kind.FENCED.put("b1", true),
+                        Kind.GUARDS.put("web-2", new GuardEntry(new Placement("b1", 1), false)));
+        assertEquals(
+                "b2", FailoverPlan.of(cluster.picture(), Instant.EPOCH).get(0).to());
     }
 
     @Test
@@ -86,9 +105,12 @@ class ZonesTest {
             TestCluster cluster = cluster(hosts.toArray(String[]::new));
             int count = 2 + random.nextInt(11);
             for (int i = 0; i < count; i++) {
-                cluster.vm(TestCluster.replica("v" + i, "g" + random.nextInt(2), 16 + random.nextInt(64)), hosts.get(random.nextInt(1 + random.nextInt(hosts.size()))));
+                cluster.vm(
+                        TestCluster.replica("v" + i, "g" + random.nextInt(2), 16 + random.nextInt(64)),
+                        hosts.get(random.nextInt(1 + random.nextInt(hosts.size()))));
             }
-            Picture picture = cluster.write(ClusterSetting.REBALANCE.set(seed % 2 == 0 ? "pack" : "on")).picture();
+            Picture picture = cluster.write(ClusterSetting.REBALANCE.set(seed % 2 == 0 ? "pack" : "on"))
+                    .picture();
             for (int round = 0; ; round++) {
                 assertTrue(round < 5 * count, "seed " + seed + " does not come to rest");
                 List<Op> moves = rebalance(picture, 1 + random.nextInt(3));
@@ -104,36 +126,61 @@ class ZonesTest {
 
     private static List<Op> rebalance(Picture picture, int most) {
         List<RebalancePlan.Candidate> vms = picture.vms().values().stream()
-                .map(vm -> new RebalancePlan.Candidate(Demand.leaving(picture, vm, ""), picture.placed(vm.spec().name()).host(), 0))
+                .map(vm -> new RebalancePlan.Candidate(
+                        Demand.leaving(picture, vm, ""),
+                        picture.placed(vm.spec().name()).host(),
+                        0))
                 .toList();
-        return RebalancePlan.of(HostView.of(picture), vms, most, ClusterSetting.REBALANCE.in(picture).equals("pack")).stream()
+        return RebalancePlan.of(
+                        HostView.of(picture),
+                        vms,
+                        most,
+                        ClusterSetting.REBALANCE.in(picture).equals("pack"))
+                .stream()
                 .map(move -> Kind.PLACEMENTS.put(move.vm(), new Placement(move.to(), 2)))
                 .toList();
     }
 
     private static void assertSpread(Picture picture, String group, long seed) {
-        Map<String, Integer> zones = HostView.of(picture).stream().collect(Collectors.toMap(HostView::zone, host -> host.members(group), Integer::sum));
-        assertTrue(Collections.max(zones.values()) - Collections.min(zones.values()) <= 1, "seed " + seed + ": " + zones);
+        Map<String, Integer> zones = HostView.of(picture).stream()
+                .collect(Collectors.toMap(HostView::zone, host -> host.members(group), Integer::sum));
+        assertTrue(
+                Collections.max(zones.values()) - Collections.min(zones.values()) <= 1, "seed " + seed + ": " + zones);
     }
 
     @Test
     void votersMoveToEmptierZonesButTheLeaderKeepsItsVote() {
-        Zones zones = HostLabels.zones(cluster("a1", "a2", "a3", "b1", "b2", "c1").picture());
-        assertEquals(Optional.of(new VoterPlan.Swap("a2", "b1")), VoterPlan.next(List.of("a1", "a2", "a3"), List.of("b1", "b2", "c1"), zones, "a1"));
-        assertEquals(Optional.of(new VoterPlan.Swap("a3", "c1")), VoterPlan.next(List.of("a1", "a3", "b1"), List.of("a2", "b2", "c1"), zones, "a1"));
+        Zones zones =
+                HostLabels.zones(cluster("a1", "a2", "a3", "b1", "b2", "c1").picture());
+        assertEquals(
+                Optional.of(new VoterPlan.Swap("a2", "b1")),
+                VoterPlan.next(List.of("a1", "a2", "a3"), List.of("b1", "b2", "c1"), zones, "a1"));
+        assertEquals(
+                Optional.of(new VoterPlan.Swap("a3", "c1")),
+                VoterPlan.next(List.of("a1", "a3", "b1"), List.of("a2", "b2", "c1"), zones, "a1"));
         assertEquals(Optional.empty(), VoterPlan.next(List.of("a1", "b1", "c1"), List.of("a2", "b2"), zones, "a1"));
-        assertEquals(Optional.empty(), VoterPlan.next(List.of("a1", "a2", "b1"), List.of("b2"), zones, "b1"), "two zones cannot do better");
-        assertEquals(Optional.empty(), VoterPlan.next(List.of("a1", "a2", "a3"), List.of("b1"), new Zones(Map.of()), "a1"));
+        assertEquals(
+                Optional.empty(),
+                VoterPlan.next(List.of("a1", "a2", "b1"), List.of("b2"), zones, "b1"),
+                "two zones cannot do better");
+        assertEquals(
+                Optional.empty(), VoterPlan.next(List.of("a1", "a2", "a3"), List.of("b1"), new Zones(Map.of()), "a1"));
         assertEquals(Optional.of("b2"), VoterPlan.heirOf("b1", List.of("a1", "b1", "c1"), List.of("a2", "b2"), zones));
     }
 
     @Test
     void aLossStrandsOnlyVmsThatCanFailOverAndFitNowhere() {
-        Picture picture = cluster("a1", "a2", "b1").vm(replica(1, 400), "a1").vm(replica(2, 400), "a2").vm("plain", "b1", 400).picture();
+        Picture picture = cluster("a1", "a2", "b1")
+                .vm(replica(1, 400), "a1")
+                .vm(replica(2, 400), "a2")
+                .vm("plain", "b1", 400)
+                .picture();
         assertEquals(List.of(), LossPlan.of(picture, LossPlan.Scope.HOST));
         assertEquals(
                 List.of("the loss of zone a would leave no capacity for web-2 (403 MiB)"),
-                LossPlan.of(picture, LossPlan.Scope.ZONE).stream().map(LossPlan.Shortfall::text).toList());
+                LossPlan.of(picture, LossPlan.Scope.ZONE).stream()
+                        .map(LossPlan.Shortfall::text)
+                        .toList());
         List<String> voters = List.of("a1", "a2", "b1");
         assertEquals(Optional.empty(), LossPlan.holdingMajority(picture, LossPlan.Scope.HOST, voters));
         assertEquals(Optional.of("zone a"), LossPlan.holdingMajority(picture, LossPlan.Scope.ZONE, voters));
@@ -153,7 +200,10 @@ class ZonesTest {
 
     @Test
     void aClusterThatLacksItsReserveAcceptsADeployThatIsNoWorse() {
-        TestCluster cluster = cluster("a1", "b1").vm(replica(1, 600), "a1").vm(replica(2, 600), "b1").write(ClusterSetting.RESERVE.set("host"));
+        TestCluster cluster = cluster("a1", "b1")
+                .vm(replica(1, 600), "a1")
+                .vm(replica(2, 600), "b1")
+                .write(ClusterSetting.RESERVE.set("host"));
         assertEquals(2, deploy(cluster, 2, 550).size());
         assertRefused("cannot deploy web: the loss of host ", () -> deploy(cluster, 2, 700));
     }

@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.pressure;
 
-import dev.stardust.scheduler.TestCluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.scheduler.TestCluster;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Overcommit;

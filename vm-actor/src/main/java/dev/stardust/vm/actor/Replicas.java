@@ -29,7 +29,8 @@ public final class Replicas implements AutoCloseable {
                         new VolumeOrder(VolumeOrder.Verb.KEEP, volume.name(), volume.sizeMib(), volume.content(), null),
                         false),
                 temporary);
-        disks = new DiskReplicator(replicator, catalog, chunks, host.services().disks::outbox, vm -> storeDisks(saver, vm));
+        disks = new DiskReplicator(
+                replicator, catalog, chunks, host.services().disks::outbox, vm -> storeDisks(saver, vm));
     }
 
     private static CompletionStage<ResolvedSpec> storeDisks(BaseSaver saver, ResolvedSpec vm) {

@@ -10,7 +10,8 @@ public record GuardEntry(Placement place, boolean due) {
     /** Whether a VM has been assigned to a host that has not started it yet. Internal: not part of the supported API. */
     public static boolean isDue(Picture picture, String vm) {
         return picture.find(Kind.GUARDS, vm)
-                .filter(guard -> guard.due && guard.place.equals(picture.placements().get(vm)))
+                .filter(guard ->
+                        guard.due && guard.place.equals(picture.placements().get(vm)))
                 .isPresent();
     }
 }

@@ -150,7 +150,9 @@ public record Revision(
     public static NavigableMap<Integer, Revision> all(Picture picture, String deployment) {
         NavigableMap<Integer, Revision> all = new TreeMap<>();
         for (String name : picture.namesUnder(Kind.REVISIONS, deployment + "@")) {
-            all.put(Integer.parseInt(name.substring(deployment.length() + 1)), picture.all(Kind.REVISIONS).get(name));
+            all.put(
+                    Integer.parseInt(name.substring(deployment.length() + 1)),
+                    picture.all(Kind.REVISIONS).get(name));
         }
         return all;
     }

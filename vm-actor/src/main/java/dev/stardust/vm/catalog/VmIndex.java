@@ -1,7 +1,7 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;

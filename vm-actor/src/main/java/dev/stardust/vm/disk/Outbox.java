@@ -26,7 +26,6 @@ public final class Outbox implements AutoCloseable {
     /** The event that announces a handed-over file. */
     public static final String EVENT = "outbox";
 
-
     /** The size at which the file is handed over without a flush. Larger writes are split into records of this size. */
     private static final int FULL_BYTES = 8 << 20;
 

@@ -159,12 +159,14 @@ public final class OutboxFile implements AutoCloseable {
     /** Returns the handed-over file of a disk, given its first delta: {@code outbox} for a volume, and {@code outbox-disk-0} for {@code disk-0.delta}. */
     public static Path of(Path delta) {
         String name = delta.getFileName().toString();
-        return delta.resolveSibling(name.contains(".") ? Outbox.FILE + "-" + name.substring(0, name.indexOf('.')) : Outbox.FILE);
+        return delta.resolveSibling(
+                name.contains(".") ? Outbox.FILE + "-" + name.substring(0, name.indexOf('.')) : Outbox.FILE);
     }
 
     /** Returns the first delta of the disk that a file of an outbox belongs to. */
     public static Path deltaOf(Path file) {
-        String disk = file.getFileName().toString().substring(Outbox.FILE.length()).replace(FILLING, "");
+        String disk =
+                file.getFileName().toString().substring(Outbox.FILE.length()).replace(FILLING, "");
         return file.resolveSibling(disk.isEmpty() ? "delta" : disk.substring(1) + ".delta");
     }
 }

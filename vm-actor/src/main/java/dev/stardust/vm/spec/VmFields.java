@@ -100,8 +100,12 @@ final class VmFields {
                     "restartFrom",
                     "a VM with 'durability: replicated' restarts from its replicas, which are newer than any snapshot: remove 'restartFrom'");
         }
-        if (extras.replicatesDisks() && base == null && (rules.restart() == Rules.Restart.NEVER || rules.from() == Rules.Origin.HOST)) {
-            in.error("durability", "only a failover reads the replicas, and this VM would never fail over: set a restart policy such as 'always', without 'restartFrom: host'");
+        if (extras.replicatesDisks()
+                && base == null
+                && (rules.restart() == Rules.Restart.NEVER || rules.from() == Rules.Origin.HOST)) {
+            in.error(
+                    "durability",
+                    "only a failover reads the replicas, and this VM would never fail over: set a restart policy such as 'always', without 'restartFrom: host'");
         }
         if (extras.replicatesDisks() && base == null && disks.stream().allMatch(VmSpec.Disk::readOnly)) {
             in.error(

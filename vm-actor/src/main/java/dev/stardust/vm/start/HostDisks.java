@@ -1,6 +1,5 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -18,7 +17,7 @@ import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.disk.Outbox;
+import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;

@@ -164,7 +164,8 @@ public final class VolumeReplicator implements AutoCloseable {
         Replication replication = replications.get(replica);
         synchronized (replication) {
             String base = change.apply(await(catalog.current())
-                    .find(Kind.REPLICAS, replica).orElseThrow(() -> missing(replica))
+                    .find(Kind.REPLICAS, replica)
+                    .orElseThrow(() -> missing(replica))
                     .base());
             await(write(
                     replication.writer,
@@ -317,7 +318,8 @@ public final class VolumeReplicator implements AutoCloseable {
     }
 
     private static ClusterException missing(String replica) {
-        return new ClusterException(ErrorCode.NOT_FOUND, DiskReplicas.describe(replica) + " has no replica: restart its VM");
+        return new ClusterException(
+                ErrorCode.NOT_FOUND, DiskReplicas.describe(replica) + " has no replica: restart its VM");
     }
 
     private String store(Path file, String previous) throws IOException {

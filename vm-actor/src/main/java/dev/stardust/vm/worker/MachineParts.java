@@ -1,12 +1,11 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.device.DeviceSetup;
 import dev.stardust.vm.disk.DiskOpener;
-import dev.stardust.vm.disk.Outbox;
+import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.spec.Shape;
 import java.io.IOException;

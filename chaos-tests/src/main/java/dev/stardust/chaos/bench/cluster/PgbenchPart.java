@@ -70,7 +70,8 @@ public final class PgbenchPart {
     }
 
     private void startDatabase(String vm) {
-        List<String> run = new ArrayList<>(List.of("run", "-d", "--name", vm, "--restart", "on-failure", "--durability", vm));
+        List<String> run =
+                new ArrayList<>(List.of("run", "-d", "--name", vm, "--restart", "on-failure", "--durability", vm));
         run.addAll(List.of("--host", cli.node().name(), "--memory", "768MiB", IMAGE, "sh", "-c", SERVE));
         cli.run(run.toArray(String[]::new));
     }
