@@ -112,6 +112,7 @@ class ZonedClusterTest {
     }
 
     @Test
+    @Tag("soak")
     @Order(3)
     void aVmKeepsRunningWhileTheLeaseChanges() throws Exception {
         operator.awaitFailoverReady("web");

@@ -16,8 +16,8 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.start.BlockingTasks;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,14 +56,21 @@ public record DiskReplicator(
         if (!vm.extras().replicatesDisks()) {
             return forgetOthers(vm, epoch);
         }
-        return catalog.holding(() -> store.apply(vm).thenCompose(stored -> new BlockingTasks(
-                                Background.shared().executor("replicas"))
-                        .run(() -> {
-                            for (int disk : DiskReplicas.disksOf(vm)) {
-                                begin(vm, epoch, disk, stored.disks().get(disk).manifest());
-                            }
-                        })))
+        return catalog.holding(() -> store.apply(vm)
+                        .thenAcceptAsync(
+                                stored -> beginAll(vm, epoch, stored),
+                                Background.shared().executor("replicas")))
                 .thenCompose(begun -> forgetOthers(vm, epoch));
+    }
+
+    private void beginAll(ResolvedSpec vm, long epoch, ResolvedSpec stored) {
+        try {
+            for (int disk : DiskReplicas.disksOf(vm)) {
+                begin(vm, epoch, disk, stored.disks().get(disk).manifest());
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot replicate the disks of VM " + vm.name() + ": " + e.getMessage(), e);
+        }
     }
 
     /** Starts to replicate a new disk of a running VM. */
