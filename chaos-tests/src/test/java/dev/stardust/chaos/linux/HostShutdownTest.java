@@ -211,6 +211,18 @@ class HostShutdownTest {
     }
 
     @Test
+    void aSlowMigrationToTheHostIsCancelled() throws Exception {
+        run("slow", "--restart never --host node-2");
+        user.shell("slow", "head -c 40000000 /dev/urandom >/noise; sync");
+        FutureTask<Cli.Answer> migration = inBackground(user, "migrate slow --to node-3 --bandwidth 1MiB/s");
+        user.await("/vms/slow", "state", "outgoing");
+        assertEquals("no VM runs on this host\n", third.out("node shutdown --timeout 30s"));
+        assertTrue(migration.get().err().contains("cancelled"));
+        assertEquals("node-2", user.of("slow", "host"));
+        assertKeptItsData("slow");
+    }
+
+    @Test
     void aShutdownWithoutAMajorityCanBeCancelledWhenTheMajorityReturns() throws Exception {
         closeOtherHosts();
         run("plain", "--restart never");

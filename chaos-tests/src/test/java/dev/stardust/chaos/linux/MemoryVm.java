@@ -76,9 +76,12 @@ record MemoryVm(Operator operator, String name) {
         shell(print(marker) + " >>" + file);
     }
 
-    /** Like {@link #plant}, but repeatedly in 2 MiB of random data, so that compression cannot hide the marker. */
+    /**
+     * Like {@link #plant}, but repeatedly in 2 MiB of random data, so that compression cannot hide the marker. The file
+     * ends with random data, because a program that reads it leaves its last block in ordinary memory.
+     */
     void plantInNoise(String marker, String file) throws Exception {
-        shell("for i in $(seq 16); do head -c 131072 /dev/urandom; " + print(marker) + "; done >>" + file);
+        shell("for i in $(seq 16); do " + print(marker) + "; head -c 131072 /dev/urandom; done >>" + file);
     }
 
     private static String print(String marker) {

@@ -45,7 +45,6 @@ class PortableUpkeepTest {
         operator = new Operator(nodes, nodes.member("node-1"));
         SmallKernel.buildBusybox(Cli.of(nodes, operator.at()));
         operator.out("node label node-3 doomed=yes");
-        operator.out("cluster set lease 7");
     }
 
     @AfterAll

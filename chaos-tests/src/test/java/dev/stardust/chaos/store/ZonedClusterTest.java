@@ -191,7 +191,7 @@ class ZonedClusterTest {
         assertEquals(1, check.code(), check::toString);
         assertTrue(
                 check.out()
-                        .contains("lost chunks: 1\nincomplete: VM victim\nincomplete: image doomed\n"
+                        .contains(": 1\nincomplete: VM victim\nincomplete: image doomed\n"
                                 + "affected VMs: victim\n"),
                 check::toString);
         assertTrue(total("check_lost_objects") >= 2);

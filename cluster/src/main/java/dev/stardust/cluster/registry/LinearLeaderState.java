@@ -12,7 +12,8 @@ import org.apache.ratis.server.protocol.TermIndex;
 /**
  * Keeps Ratis's leader from spreading each peer's commit index to all other peers, which costs the square of their
  * number. Ratis needs these indexes only for its watch requests and to purge no further than the slowest peer. The
- * cluster state uses neither; see {@link RatisConfig}.
+ * cluster state uses neither; see {@link RatisConfig}. Ratis still collects the indexes for each message, and lists all
+ * peers in each response to a client.
  */
 record LinearLeaderState(LeaderState leader) implements LeaderState {
     /** Ratis lists the id, the address and the commit index of every peer in every message. */

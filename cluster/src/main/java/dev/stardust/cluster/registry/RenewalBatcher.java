@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * only if its batch has applied. The batcher never refuses a renewal: it declines, and the host commits the renewal itself.
  */
 final class RenewalBatcher {
-    /** Batches are this many times as frequent as the shortest lease is long. */
+    /** A renewal waits at most this fraction of its lease for a batch. */
     private static final int BATCHES_PER_LEASE = 16;
 
     /** Well below {@link RatisConfig#ATTEMPT_MS}, after which a host drops its connection to the leader. */

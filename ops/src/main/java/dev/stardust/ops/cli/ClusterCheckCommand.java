@@ -52,10 +52,9 @@ final class ClusterCheckCommand implements Callable<Integer> {
                 .filter(host -> !host.problem().isEmpty())
                 .forEach(host -> out.println(Printable.of(host.host() + " was not fully checked: " + host.problem())));
         if (!check.lost().isEmpty()) {
-            out.println("lost chunks: "
-                    + check.hosts().stream()
-                            .mapToLong(Upkeep.HostCheck::lostChunks)
-                            .sum());
+            check.hosts().stream()
+                    .filter(host -> host.lostChunks() > 0)
+                    .forEach(host -> out.println("lost chunks on " + host.host() + ": " + host.lostChunks()));
             check.lost().forEach(object -> out.println(Printable.of("incomplete: " + object)));
             out.println("affected VMs: "
                     + (check.affectedVms().isEmpty() ? "none" : String.join(", ", check.affectedVms())));

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.Placement;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.vm.actor.HostActor;
@@ -39,18 +40,12 @@ final class GuestShutdowns {
     /** Asks a guest to shut down, unless it is doing so. The caller repeats this, because a busy VM refuses the request. */
     void ask(VmView view, Duration timeLeft) {
         String vm = view.name();
-        if (view.in(VmState.OUTGOING)) {
-            var unused = member.hosts()
-                    .<Migrations.Command, Migrations.Answer>ask(
-                            self(),
-                            Migrations.NAME,
-                            REQUEST_TIME,
-                            "cancelling the migration",
-                            replyTo -> new Migrations.Cancel(vm, replyTo));
+        if (view.in(VmState.OUTGOING, VmState.INCOMING)) {
+            cancelMigration(vm);
             return;
         }
         // A VM that is stopping already keeps its own cause.
-        if (view.in(VmState.STOPPING, VmState.INCOMING) || !served.add(vm)) {
+        if (view.in(VmState.STOPPING) || !served.add(vm)) {
             return;
         }
         asked.add(vm);
@@ -64,6 +59,18 @@ final class GuestShutdowns {
                 served.remove(vm);
             }
         });
+    }
+
+    /** Asks the source to cancel a migration. It refuses once the VM has moved. */
+    void cancelMigration(String vm) {
+        Placement source = member.catalog().now().placements().get(vm);
+        var unused = member.hosts()
+                .<Migrations.Command, Migrations.Answer>ask(
+                        source == null ? self() : source.host(),
+                        Migrations.NAME,
+                        REQUEST_TIME,
+                        "cancelling the migration",
+                        replyTo -> new Migrations.Cancel(vm, replyTo));
     }
 
     /** The host forgets the cause of the stop if the guest takes longer than the time in the request. */

@@ -86,13 +86,16 @@ public final class HostShutdown implements AutoCloseable {
             stopping = false;
             recorded = false;
         }
+        GuestShutdowns guests = new GuestShutdowns(member);
         if (record(false) && !stopping) {
+            views().values().stream()
+                    .filter(view -> view.in(VmState.INCOMING))
+                    .forEach(view -> guests.cancelMigration(view.name()));
             CHECKS.within(time.minus(Collections.min(List.of(STOP_TIME, time.dividedBy(2)))))
                     .await(() -> isCancelled() || !isDraining());
         }
         requireNotCancelled();
         stopping = true;
-        GuestShutdowns guests = new GuestShutdowns(member);
         CHECKS.within(Duration.ofNanos(Math.max(0, endNs - System.nanoTime()))).await(() -> {
             Map<String, VmView> left = isCancelled() ? Map.of() : running();
             left.values().forEach(view -> guests.ask(view, Duration.ofNanos(endNs - System.nanoTime())));
@@ -135,7 +138,12 @@ public final class HostShutdown implements AutoCloseable {
 
     /** Records the end of the shutdown now, or when the majority returns: 'node ready' cancels only a recorded shutdown. */
     private synchronized boolean recordEventually() {
-        boolean done = !isUnderWay() || record(running().isEmpty());
+        boolean done = false;
+        try {
+            done = !isUnderWay() || record(running().isEmpty());
+        } catch (CompletionException e) {
+            LOG.warn("cannot list the VMs of this host: {}", Causes.text(e));
+        }
         if (!done) {
             lane.after(RetryPolicy.STEADY.delayMs(), this::recordEventually);
         }

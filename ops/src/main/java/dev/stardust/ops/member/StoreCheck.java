@@ -33,6 +33,7 @@ final class StoreCheck {
     private volatile boolean cancelled;
     private long readBytes;
     private long restored;
+    private boolean unreadable;
     private String problem = "";
 
     /** @param bytesPerSecond 0 for no limit */
@@ -50,6 +51,11 @@ final class StoreCheck {
 
     boolean isCancelled() {
         return cancelled;
+    }
+
+    /** Returns whether reading a file failed. Another attempt soon afterwards is unlikely to help. */
+    boolean metUnreadableFile() {
+        return unreadable;
     }
 
     /** Reads the segments from that number on. One that cannot be read does not keep the others from being checked. */
@@ -72,6 +78,7 @@ final class StoreCheck {
             } catch (InterruptedIOException e) {
                 throw e;
             } catch (IOException | CompletionException e) {
+                unreadable |= e instanceof IOException;
                 problem = "cannot check segment " + segment + ": " + Causes.text(e);
             }
             if (problem.isEmpty()) { // The next check must resume at the segment that failed.

@@ -171,9 +171,8 @@ public final class StoreChecks implements AutoCloseable {
                 } catch (IOException e) {
                     LOG.info("the check of the chunks was interrupted: {}", e.getMessage());
                 }
-                retryAtMs = check.isCancelled()
-                        ? 0
-                        : System.currentTimeMillis() + Math.min(AFTER_FAILURE.delayMs(), afterMs);
+                long pauseMs = check.metUnreadableFile() ? afterMs : Math.min(AFTER_FAILURE.delayMs(), afterMs);
+                retryAtMs = check.isCancelled() ? 0 : System.currentTimeMillis() + pauseMs;
             });
         } else if (isTrimDue(picture, nowMs)) {
             newBackground(picture).ifPresent(check -> {
@@ -206,9 +205,12 @@ public final class StoreChecks implements AutoCloseable {
         Upkeep.HostCheck result = check.finish();
         if (result.problem().isEmpty()) {
             save(new Progress(System.currentTimeMillis(), 0, result.lost().size()));
-        } else if (!result.lost().isEmpty()) {
+        } else {
+            // Resuming at a segment that stays unreadable would leave the earlier ones unchecked for good.
             save(new Progress(
-                    progress.finishedMs(), progress.nextSegment(), result.lost().size()));
+                    progress.finishedMs(),
+                    check.metUnreadableFile() ? 0 : progress.nextSegment(),
+                    result.lost().isEmpty() ? progress.lostObjects() : result.lost().size()));
         }
         report(result);
         return result;

@@ -1,5 +1,8 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.GuardEntry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.actor.VmRecord;
@@ -21,6 +24,16 @@ class InventoryReaderTest {
     private static Map<String, Placement> placements(String idOnHost, String idInCluster) {
         VmRecord record = VmRecord.of("v", SPEC.withId(idOnHost), 1, VmState.STOPPED, "");
         return InventoryReader.withoutNamesakes(PLACED, Map.of("v", record), Map.of("v", SPEC.withId(idInCluster)));
+    }
+
+    @Test
+    void aVmThatFailedOverIsOmittedUntilItHasARecord() {
+        Picture placed = Picture.EMPTY.with(List.of(Kind.PLACEMENTS.put("v", PLACED.get("v"))));
+        Picture due = placed.with(List.of(Kind.GUARDS.put("v", new GuardEntry(PLACED.get("v"), true))));
+        Map<String, VmRecord> records = Map.of("v", VmRecord.of("v", SPEC, 1, VmState.STOPPED, ""));
+        assertEquals(PLACED, InventoryReader.withoutFailovers(placed, Map.of()));
+        assertEquals(Map.of(), InventoryReader.withoutFailovers(due, Map.of()));
+        assertEquals(PLACED, InventoryReader.withoutFailovers(due, records));
     }
 
     @Test

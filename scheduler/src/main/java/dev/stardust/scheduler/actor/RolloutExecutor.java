@@ -160,9 +160,10 @@ final class RolloutExecutor {
     }
 
     private void abandon(Throwable failure) {
-        LOG.info("stopped deploying {} on this node: {}", rollout.deployment(), Causes.text(failure));
-        completion.completeExceptionally(
-                rollout.isCancelled(catalog.now()) ? writer.cancelled() : new HandedOver(failure));
+        if (completion.completeExceptionally(
+                rollout.isCancelled(catalog.now()) ? writer.cancelled() : new HandedOver(failure))) {
+            LOG.info("stopped deploying {} on this node: {}", rollout.deployment(), Causes.text(failure));
+        }
     }
 
     private synchronized void advance(List<HostRequest> orders) {

@@ -132,6 +132,7 @@ public final class ChunkAudit {
 
     private void need(ChunkId id) {
         if (lost.contains(id)) {
+            lose(id); // This root may be the first that counts it.
             broken = true;
         } else if (isWanted(id)
                 && node.store().mover().directoryOf(id).isEmpty()
