@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import java.util.TreeSet;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
@@ -81,16 +82,16 @@ public final class HostShutdown implements AutoCloseable {
     /** Blocks until no VM runs on this host. */
     public synchronized Nodes.Shutdown run(Duration time) {
         long endNs = System.nanoTime() + time.toNanos();
-        Set<String> running = running().keySet();
+        Set<String> running = new TreeSet<>();
+        Set<String> incoming = new TreeSet<>();
+        running().forEach((vm, view) -> (view.in(VmState.INCOMING) ? incoming : running).add(vm));
         if (isCancelled()) {
             stopping = false;
             recorded = false;
         }
         GuestShutdowns guests = new GuestShutdowns(member);
         if (record(false) && !stopping) {
-            views().values().stream()
-                    .filter(view -> view.in(VmState.INCOMING))
-                    .forEach(view -> guests.cancelMigration(view.name()));
+            incoming.forEach(guests::cancelMigration);
             CHECKS.within(time.minus(Collections.min(List.of(STOP_TIME, time.dividedBy(2)))))
                     .await(() -> isCancelled() || !isDraining());
         }

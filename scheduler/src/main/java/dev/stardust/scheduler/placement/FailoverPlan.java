@@ -90,7 +90,7 @@ public final class FailoverPlan {
     /** A host that is shut down returns with its disks, so only the VMs that lose nothing leave it. */
     private static boolean isDown(Picture picture, String vm, Placement place) {
         ShutdownEntry shutdown = picture.find(Kind.SHUTDOWNS, place.host()).orElse(null);
-        boolean stopped = shutdown != null && shutdown.stopped()
+        boolean stopped = (shutdown != null && shutdown.stopped())
                 ? !picture.living().contains(place.host())
                 : picture.hasKilled(place.host(), vm);
         return stopped
