@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chaos.External;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -121,6 +122,39 @@ class ReplicatedDisksTest {
             counter.assertContinuesAfter(killed);
             revive(killed, "db");
         }
+    }
+
+    @Test
+    void aVmThatIsStoppedWhileItsFlushWaitsStartsAgain(@TempDir Path files) throws Exception {
+        user.out("image import --name ones " + Files.writeString(files.resolve("ones"), "1".repeat(8 << 20)));
+        user.out("cluster set lease 120");
+        user.out("run -d --name busy -m 32MiB --disk ones --restart always --durability replicated"
+                + " --args disk_kibs=4096");
+        user.awaitFailoverReady("busy");
+        Member host = hosts.hostOf("busy");
+        Operator local = user.at(host.name());
+        LocalCluster.await(
+                "the lease is long", Operator.LIMIT_MS, () -> local.metric("lease_remaining_seconds") > 60);
+        signalOthers(host, "STOP");
+        try {
+            LocalCluster.await(
+                    "a flush waits",
+                    Operator.LIMIT_MS,
+                    () -> Files.exists(host.vmFolder("busy").resolve("outbox-disk0")));
+            local.out("stop busy");
+        } finally {
+            signalOthers(host, "CONT");
+            user.out("cluster set lease 7");
+        }
+        local.out("start busy");
+        local.await("/vms/busy", "state", "running");
+    }
+
+    private static void signalOthers(Member host, String signal) {
+        hosts.nodes().members().stream()
+                .filter(other -> !other.equals(host))
+                .flatMap(other -> LocalCluster.nodeProcesses(other).stream())
+                .forEach(node -> External.run(10, List.of("kill", "-" + signal, Long.toString(node.pid()))));
     }
 
     /** No step boots the VM, so all of them continue the same replica. */

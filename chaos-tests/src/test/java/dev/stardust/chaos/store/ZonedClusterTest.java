@@ -195,6 +195,7 @@ class ZonedClusterTest {
                                 + "affected VMs: victim\n"),
                 check::toString);
         assertTrue(total("check_lost_objects") >= 2);
+        assertTrue(operator.at("node-3").get("/node/checks").toString().contains("with lost chunks"));
 
         operator.out("image import --name again " + directory.resolve("doomed"));
         assertTrue(operator.out("cluster check").contains(SOUND));

@@ -345,7 +345,7 @@ final class MachineHardware implements AutoCloseable {
         Resources all = new Resources();
         for (BlockBackend backend : devices.backends()) {
             all.add(backend);
-            all.add(backend::flush);
+            all.add(backend::flushBeforeClose);
         }
         all.add(resources);
         all.close();

@@ -113,16 +113,24 @@ public final class StoreChecks implements AutoCloseable {
     /** Sends a request to a host. The stage fails with the host's error. */
     public static CompletionStage<Response> ask(
             Member member, String host, Duration timeout, Function<ActorRef<Response>, Query> query) {
-        return member.hosts()
+        CompletableFuture<Response> asked = member.hosts()
                 .ask(host, NAME, timeout, "checking the chunks", query)
-                .thenApply(response -> {
-                    if (response.error() != null) {
-                        throw new ClusterException(
-                                ErrorCode.REFUSED,
-                                "host " + member.catalog().now().hostName(host) + ": " + response.error());
-                    }
-                    return response;
-                });
+                .toCompletableFuture()
+                .copy();
+        // A host that dies is declared dead long before the request times out.
+        var unused = RetryPolicy.everyMs(POLL_MS)
+                .repeatUntil(
+                        (Picture now) -> asked.isDone() || !now.living().contains(host),
+                        () -> CompletableFuture.completedStage(member.catalog().now()))
+                .thenRun(() -> asked.complete(
+                        new Response(null, null, "it went down during the check. Run the check again")));
+        return asked.thenApply(response -> {
+            if (response.error() != null) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED, "host " + member.catalog().now().hostName(host) + ": " + response.error());
+            }
+            return response;
+        });
     }
 
     Behavior<Query> behavior() {

@@ -58,6 +58,13 @@ public final class HostChecks {
                             member.flatMap(Member::containerProblem)));
         }
         findings.add(Finding.ok("ports", "the node listens on " + new NodeConfig(settings).address()));
+        int lost = member.map(node -> node.checks().progress().lostObjects()).orElse(0);
+        if (lost > 0) {
+            findings.add(Finding.error(
+                    "data",
+                    "images, snapshots, volumes or VMs with lost chunks at this host's last check: " + lost,
+                    "stardust cluster check  # names them; run it again after the repair"));
+        }
         return new Checks.HostReport(ProductVersion.text(), System.currentTimeMillis(), findings);
     }
 

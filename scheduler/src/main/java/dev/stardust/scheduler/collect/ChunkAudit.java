@@ -108,9 +108,10 @@ public final class ChunkAudit {
     private byte[] piece(ChunkId id) throws IOException {
         pieces.add(ChunkMover.fingerprint(id));
         if (node.readLocal(id).isEmpty()) {
+            boolean evicted = !evicted(Set.of(id)).isEmpty();
             if (!node.recover(List.of(id)).isEmpty()) {
                 lose(id);
-            } else if (isWanted(id)) {
+            } else if (isWanted(id) && !evicted) {
                 restored++;
             }
         }
@@ -146,17 +147,21 @@ public final class ChunkAudit {
         }
     }
 
-    private void restore() throws IOException {
-        if (!missing.isEmpty() && node.remote().isPresent()) {
-            WriterLease lease = node.store().lease();
-            try (lease) {
-                // These were evicted on purpose.
-                node.remote().get().evictable(missing).stream()
-                        .filter(id -> !damaged.contains(ChunkMover.fingerprint(id)))
-                        .toList()
-                        .forEach(missing::remove);
-            }
+    /** Returns the chunks that were evicted to a bucket on purpose. */
+    private List<ChunkId> evicted(Set<ChunkId> ids) throws IOException {
+        if (ids.isEmpty() || node.remote().isEmpty()) {
+            return List.of();
         }
+        WriterLease lease = node.store().lease();
+        try (lease) {
+            return node.remote().get().evictable(ids).stream()
+                    .filter(id -> !damaged.contains(ChunkMover.fingerprint(id)))
+                    .toList();
+        }
+    }
+
+    private void restore() throws IOException {
+        evicted(missing).forEach(missing::remove);
         if (!missing.isEmpty()) {
             Set<ChunkId> nowhere = node.recover(missing);
             nowhere.forEach(this::lose);

@@ -165,6 +165,15 @@ public final class VolumeBlockBackend implements BlockBackend {
         }
     }
 
+    @Override
+    public void flushBeforeClose() throws IOException {
+        try {
+            flush();
+        } catch (BackendWaitException e) {
+            volume.flush();
+        }
+    }
+
     static IOException forDevice(IOException e) {
         if (e instanceof DiskFullException) {
             return new BackendFullException(e);

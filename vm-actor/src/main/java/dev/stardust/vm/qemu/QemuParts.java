@@ -381,7 +381,7 @@ final class QemuParts {
         Resources disksToo = new Resources();
         for (BlockBackend backend : backends.values()) {
             disksToo.add(backend);
-            disksToo.add(backend::flush);
+            disksToo.add(backend::flushBeforeClose);
         }
         if (spec.persistent() != null) {
             disksToo.add(spec.persistent());

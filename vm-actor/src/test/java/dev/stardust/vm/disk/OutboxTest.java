@@ -72,6 +72,11 @@ class OutboxTest {
             outbox.flush();
             outbox.zero(0, BYTES);
             assertEquals(List.of(Outbox.EVENT), events);
+
+            VolumeBlockBackend backend = new VolumeBlockBackend(disk, null, outbox);
+            assertThrows(BackendWaitException.class, backend::flush);
+            backend.flushBeforeClose(); // A VM can be stopped while the other hosts do not respond.
+            assertTrue(Files.exists(given));
         }
     }
 

@@ -59,6 +59,14 @@ public interface BlockBackend extends AutoCloseable {
     /** Blocks until all earlier writes are on stable storage. */
     void flush() throws IOException;
 
+    /**
+     * Flushes a disk whose guest has stopped. No guest waits for the result, so it need not wait for other hosts. Internal:
+     * not part of the supported API.
+     */
+    default void flushBeforeClose() throws IOException {
+        flush();
+    }
+
     @Override
     void close() throws IOException;
 }
