@@ -135,25 +135,28 @@ class ReplicatedDisksTest {
         Operator local = user.at(host.name());
         LocalCluster.await(
                 "the lease is long", Operator.LIMIT_MS, () -> local.metric("lease_remaining_seconds") > 60);
-        signalOthers(host, "STOP");
+        String leader = user.get("/cluster").path("leader").asText();
+        Member follower = hosts.nodes().members().stream()
+                .filter(other -> !other.equals(host) && !other.name().equals(leader))
+                .findFirst()
+                .orElseThrow();
+        signal(follower, "STOP");
         try {
             LocalCluster.await(
                     "a flush waits",
                     Operator.LIMIT_MS,
-                    () -> Files.exists(host.vmFolder("busy").resolve("outbox-disk0")));
+                    () -> local.get("/vms/busy").toString().contains("waiting for its disk writes"));
             local.out("stop busy");
         } finally {
-            signalOthers(host, "CONT");
+            signal(follower, "CONT");
             user.out("cluster set lease 7");
         }
         local.out("start busy");
         local.await("/vms/busy", "state", "running");
     }
 
-    private static void signalOthers(Member host, String signal) {
-        hosts.nodes().members().stream()
-                .filter(other -> !other.equals(host))
-                .flatMap(other -> LocalCluster.nodeProcesses(other).stream())
+    private static void signal(Member host, String signal) {
+        LocalCluster.nodeProcesses(host)
                 .forEach(node -> External.run(10, List.of("kill", "-" + signal, Long.toString(node.pid()))));
     }
 

@@ -69,7 +69,7 @@ record StoredCopy(String host, File segment, int offset, int length) {
 
     private static int crc(ByteBuffer bytes, int from, int length) {
         CRC32C crc = new CRC32C();
-        crc.update(bytes.array(), from, length);
+        crc.update(bytes.slice(from, length));
         return (int) crc.getValue();
     }
 

@@ -189,11 +189,8 @@ class ZonedClusterTest {
         }
         Cli.Answer check = operator.type("cluster check");
         assertEquals(1, check.code(), check::toString);
-        assertTrue(
-                check.out()
-                        .contains(": 1\nincomplete: VM victim\nincomplete: image doomed\n"
-                                + "affected VMs: victim\n"),
-                check::toString);
+        String objects = "incomplete: VM victim\nincomplete: image doomed\naffected VMs: victim\n";
+        assertTrue(check.out().matches("(?s).*lost chunks on node-.: 1\n" + objects + ".*"), check::toString);
         assertTrue(total("check_lost_objects") >= 2);
         assertTrue(operator.at("node-3").get("/node/checks").toString().contains("with lost chunks"));
 

@@ -53,7 +53,11 @@ public final class StoreChecks implements AutoCloseable {
      */
     public record Query(String check, String after, ActorRef<Response> replyTo) implements ClusterMessage {}
 
-    /** @param result null while the check runs */
+    /**
+     * A host's response to a {@link Query}.
+     *
+     * @param result null while the check runs
+     */
     public record Response(Upkeep.HostCheck result, List<String> roots, String error) implements ClusterMessage {}
 
     /**

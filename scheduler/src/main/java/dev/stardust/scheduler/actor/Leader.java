@@ -79,7 +79,7 @@ public final class Leader {
     }
 
     private static CompletionStage<Decision> decide(Supplier<CompletionStage<Decision>> attempt) {
-        return ELECTION.repeatUntil(Objects::nonNull, attempt::get).thenApply(decision -> {
+        return ELECTION.repeatUntil(Objects::nonNull, attempt).thenApply(decision -> {
             if (decision == null) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,

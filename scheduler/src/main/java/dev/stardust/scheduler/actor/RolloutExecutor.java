@@ -142,7 +142,7 @@ final class RolloutExecutor {
                             }
                             return request.get();
                         },
-                        lane::execute));
+                        lane));
     }
 
     /**
@@ -187,7 +187,7 @@ final class RolloutExecutor {
         for (HostRequest order : orders) {
             // Asynchronous, because a long run of already completed steps would overflow the stack.
             executeAndAwaitHealth(order)
-                    .whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane::execute);
+                    .whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane);
         }
     }
 

@@ -84,7 +84,7 @@ class VmIndexTest {
                                 "d",
                                 new RolloutEntry(
                                         "r",
-                                        RolloutEntry.State.values()[random.nextInt(3)],
+                                        List.of(RolloutEntry.State.values()).get(random.nextInt(3)),
                                         null,
                                         null,
                                         1,
