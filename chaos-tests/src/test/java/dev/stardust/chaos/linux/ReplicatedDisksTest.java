@@ -1,10 +1,10 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.External;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -133,8 +133,7 @@ class ReplicatedDisksTest {
         user.awaitFailoverReady("busy");
         Member host = hosts.hostOf("busy");
         Operator local = user.at(host.name());
-        LocalCluster.await(
-                "the lease is long", Operator.LIMIT_MS, () -> local.metric("lease_remaining_seconds") > 60);
+        LocalCluster.await("the lease is long", Operator.LIMIT_MS, () -> local.metric("lease_remaining_seconds") > 60);
         String leader = user.get("/cluster").path("leader").asText();
         Member follower = hosts.nodes().members().stream()
                 .filter(other -> !other.equals(host) && !other.name().equals(leader))
@@ -142,10 +141,9 @@ class ReplicatedDisksTest {
                 .orElseThrow();
         signal(follower, "STOP");
         try {
-            LocalCluster.await(
-                    "a flush waits",
-                    Operator.LIMIT_MS,
-                    () -> local.get("/vms/busy").toString().contains("waiting for its disk writes"));
+            LocalCluster.await("a flush waits", Operator.LIMIT_MS, () -> local.get("/vms/busy")
+                    .toString()
+                    .contains("waiting for its disk writes"));
             local.out("stop busy");
         } finally {
             signal(follower, "CONT");

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.Placement;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.vm.actor.HostActor;
@@ -9,6 +8,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.util.Optional;

@@ -126,8 +126,8 @@ public final class StoreChecks implements AutoCloseable {
                 .repeatUntil(
                         (Picture now) -> asked.isDone() || !now.living().contains(host),
                         () -> CompletableFuture.completedStage(member.catalog().now()))
-                .thenRun(() -> asked.complete(
-                        new Response(null, null, "it went down during the check. Run the check again")));
+                .thenRun(() ->
+                        asked.complete(new Response(null, null, "it went down during the check. Run the check again")));
         return asked.thenApply(response -> {
             if (response.error() != null) {
                 throw new ClusterException(
@@ -222,7 +222,9 @@ public final class StoreChecks implements AutoCloseable {
             save(new Progress(
                     progress.finishedMs(),
                     check.metUnreadableFile() ? 0 : progress.nextSegment(),
-                    result.lost().isEmpty() ? progress.lostObjects() : result.lost().size()));
+                    result.lost().isEmpty()
+                            ? progress.lostObjects()
+                            : result.lost().size()));
         }
         report(result);
         return result;

@@ -1,12 +1,12 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.GuardEntry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;

@@ -186,8 +186,7 @@ final class RolloutExecutor {
         }
         for (HostRequest order : orders) {
             // Asynchronous, because a long run of already completed steps would overflow the stack.
-            executeAndAwaitHealth(order)
-                    .whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane);
+            executeAndAwaitHealth(order).whenCompleteAsync((reply, failure) -> answered(order, reply, failure), lane);
         }
     }
 
