@@ -22,8 +22,8 @@ import org.apache.ratis.util.LifeCycle;
  * before it registers for the responses (ReadIndexHeartbeats). It can therefore miss that heartbeat, which costs half a
  * second, so this transport triggers extra ones.
  *
- * <p>Its log appender also works around two Ratis bugs after failed joins. The class is public only because Ratis
- * instantiates it by name.
+ * <p>Its log appender also works around Ratis bugs after failed joins and after a peer's restart. The class is public
+ * only because Ratis instantiates it by name.
  */
 public final class PromptGrpc implements RpcType {
     private static final int[] AGAIN_MS = {3, 30};
@@ -87,6 +87,19 @@ public final class PromptGrpc implements RpcType {
                         .after("raft-appender", answers ? RESTART_MS : RESTART_SILENT_MS, this::restartIfMissing);
             }
             return super.stopAsync();
+        }
+
+        /**
+         * A peer that was killed can lack an entry that the leader counts as matched. Ratis resends it only if the peer
+         * rejects the next batch before it rejects a heartbeat, which a large batch may never achieve. So the peer's index
+         * is used whenever the log still has the entry before it.
+         */
+        @Override
+        protected long getNextIndexForInconsistency(long requestFirstIndex, long replyNextIndex) {
+            long next = super.getNextIndexForInconsistency(requestFirstIndex, replyNextIndex);
+            return replyNextIndex > getRaftLog().getStartIndex() && replyNextIndex > 0
+                    ? Math.min(next, replyNextIndex)
+                    : next;
         }
 
         private void restartIfMissing() {
