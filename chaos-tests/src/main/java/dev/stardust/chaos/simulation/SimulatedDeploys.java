@@ -10,6 +10,7 @@ import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -75,7 +76,7 @@ final class SimulatedDeploys {
         return List.of(Kind.PLACEMENTS.put(vm, place), Kind.GUARDS.put(vm, new GuardEntry(place, true)));
     }
 
-    /** Moves all VMs of a host to other hosts, or none. Returns whether the host is empty. */
+    /** Moves all VMs of a host to other hosts and closes it to new ones, or does nothing. Returns whether it is empty. */
     boolean drain(SimulatedHost host) {
         Picture picture = world.picture();
         List<String> vms = picture.index().vmsOn(host.id).stream().sorted().toList();
@@ -85,7 +86,7 @@ final class SimulatedDeploys {
         Placer placer = new Placer(HostView.of(picture).stream()
                 .filter(other -> !other.id().equals(host.id))
                 .toList());
-        List<Op> ops = new ArrayList<>();
+        List<Op> ops = new ArrayList<>(List.of(Kind.DRAINS.put(host.id, new DrainEntry(null))));
         for (String vm : vms) {
             VmEntry entry = picture.vms().get(vm);
             if (!(placer.place(Demand.of(picture, entry, entry.spec().needs())) instanceof Decision.Placed placed)) {
