@@ -480,7 +480,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         sync();
         for (int number : segments.numbers()) {
             if (number >= from) {
-                quarantine(scrubber.scrub(number));
+                lookup.quarantine(scrubber.scrub(number));
                 listener.checked(number);
             }
         }
@@ -492,15 +492,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         Scrubber scrubber = new Scrubber(this, index, pace);
         sync();
         if (has(number)) {
-            quarantine(scrubber.scrub(number));
+            lookup.quarantine(scrubber.scrub(number));
         }
         return scrubber.report();
-    }
-
-    private void quarantine(List<Damage> damages) throws IOException {
-        for (Damage damage : damages) {
-            lookup.quarantine(damage.segment(), damage.offset(), damage.fingerprint());
-        }
     }
 
     /** Runs {@code noting} while no chunk can move, so that it can safely record chunk locations. */
@@ -543,12 +537,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public List<ChunkId> chunksIn(int segment) throws IOException {
         enter();
         try {
-            SegmentIndex records = has(segment) ? records(segment) : new SegmentIndex();
-            List<ChunkId> ids = new ArrayList<>();
-            for (int i = 0; i < records.count(); i++) {
-                ledger.idAt(segment, records.offset(i)).ifPresent(ids::add);
-            }
-            return ids;
+            return has(segment) ? ledger.chunksIn(segment) : new ArrayList<>();
         } finally {
             leave();
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import java.util.List;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
@@ -84,6 +85,12 @@ final class RecordLookup {
         StoredChunk read(SegmentKeys keys) throws IOException {
             RecordReader reader = RecordReader.local();
             return reader.decode(header, reader.payload(segment.file(), offset, header), keys, segment.number());
+        }
+    }
+
+    void quarantine(List<Damage> damages) throws IOException {
+        for (Damage damage : damages) {
+            quarantine(damage.segment(), damage.offset(), damage.fingerprint());
         }
     }
 }

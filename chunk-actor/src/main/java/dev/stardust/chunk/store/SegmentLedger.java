@@ -1,5 +1,7 @@
 package dev.stardust.chunk.store;
 
+import java.util.ArrayList;
+import java.util.List;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
@@ -253,5 +255,14 @@ final class SegmentLedger {
             segment.sync();
         }
         return reached;
+    }
+
+    List<ChunkId> chunksIn(int segment) throws IOException {
+        SegmentIndex records = records(segment);
+        List<ChunkId> ids = new ArrayList<>();
+        for (int i = 0; i < records.count(); i++) {
+            idAt(segment, records.offset(i)).ifPresent(ids::add);
+        }
+        return ids;
     }
 }

@@ -67,9 +67,7 @@ final class StoreCheck {
                 continue;
             }
             try {
-                ScrubReport report = member.store().scrubSegment(segment, pace);
-                readBytes += report.diskBytes();
-                report.damages().forEach(damage -> damaged.add(damage.fingerprint()));
+                scrub(segment);
                 if (bytesPerSecond > 0 && damaged.size() > repaired && System.nanoTime() - repairAtNs >= 0) {
                     repairAtNs = System.nanoTime() + REPAIR_INTERVAL_NS;
                     repaired = damaged.size();
@@ -78,12 +76,22 @@ final class StoreCheck {
             } catch (InterruptedIOException e) {
                 throw e;
             } catch (IOException | CompletionException e) {
-                unreadable |= e instanceof IOException;
                 problem = "cannot check segment " + segment + ": " + Causes.text(e);
             }
             if (problem.isEmpty()) { // The next check must resume at the segment that failed.
                 listener.checked(segment);
             }
+        }
+    }
+
+    private void scrub(int segment) throws IOException {
+        try {
+            ScrubReport report = member.store().scrubSegment(segment, pace);
+            readBytes += report.diskBytes();
+            report.damages().forEach(damage -> damaged.add(damage.fingerprint()));
+        } catch (IOException e) {
+            unreadable |= !(e instanceof InterruptedIOException);
+            throw e;
         }
     }
 

@@ -218,7 +218,7 @@ public final class StoreChecks implements AutoCloseable {
         if (result.problem().isEmpty()) {
             save(new Progress(System.currentTimeMillis(), 0, result.lost().size()));
         } else {
-            // Resuming at a segment that stays unreadable would leave the earlier ones unchecked for good.
+            // Resuming at a segment that stays unreadable would never check the earlier ones again.
             save(new Progress(
                     progress.finishedMs(),
                     check.metUnreadableFile() ? 0 : progress.nextSegment(),

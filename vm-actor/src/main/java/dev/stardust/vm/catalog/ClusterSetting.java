@@ -17,13 +17,13 @@ public enum ClusterSetting {
     /** Whether VMs are rebalanced automatically. With {@code pack}, lightly used hosts are emptied. */
     REBALANCE("on", "on|off|pack", "on, off or pack"),
     /** Seconds that a VM must have run on its host before automatic rebalancing may move it. */
-    REBALANCE_AFTER("300", "[1-9][0-9]{0,5}", "a number of seconds from 1 to 999999"),
+    REBALANCE_AFTER(300),
     /** Whether garbage collection runs automatically. */
     COLLECT("on", "on|off", "on or off"),
     /** Seconds between automatic garbage collections. Each also waits this long before it frees anything. */
-    COLLECT_AFTER("1200", "[1-9][0-9]{0,5}", "a number of seconds from 1 to 999999"),
+    COLLECT_AFTER(1200),
     /** Seconds that a voter must be dead before a non-voting node replaces it. */
-    VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds from 1 to 999999"),
+    VOTER_AFTER(600),
     /** The CPU level of new VMs that do not specify one. */
     CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels())),
     /** The vCPUs that a host may have for each of its CPUs. */
@@ -36,7 +36,7 @@ public enum ClusterSetting {
     /** Whether guest writes are deduplicated in the background. */
     DEDUP("on", "on|off", "on or off"),
     /** Seconds that written data must be unchanged before it is deduplicated. */
-    DEDUP_AFTER("60", "[1-9][0-9]{0,5}", "a number of seconds from 1 to 999999"),
+    DEDUP_AFTER(60),
     /** The MiB per second that each host deduplicates at most. */
     DEDUP_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999"),
     /** Whether placement counts the measured memory use of VMs instead of their configured size. */
@@ -63,6 +63,11 @@ public enum ClusterSetting {
     private final String usual;
     private final String values;
     private final String rule;
+
+    /** Declares a duration. */
+    ClusterSetting(int usualS) {
+        this(Integer.toString(usualS), "[1-9][0-9]{0,5}", "a number of seconds from 1 to 999999");
+    }
 
     ClusterSetting(String usual, String values, String rule) {
         this.usual = usual;

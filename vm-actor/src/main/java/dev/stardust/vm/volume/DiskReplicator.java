@@ -31,7 +31,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Replicates the VMs' own disks through the {@link VolumeReplicator}. Each start of a VM writes its replicas anew from the
+ * Replicates the VMs' own disks through the {@link VolumeReplicator}. Each start of a VM rewrites its replicas from the
  * local disks, and only a failover reads them. Thread-safe; methods block unless they return a stage. Internal: not part of
  * the supported API.
  *

@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.cluster.protocol.Causes;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 import static dev.stardust.vm.worker.WorkerCodec.toTree;
 
@@ -254,7 +256,12 @@ final class MachineOps implements AutoCloseable {
     }
 
     private CompletableFuture<Void> destroy(HostedMachine machine) {
-        return machine.destroy().thenRun(() -> table.remove(machine));
+        return machine.destroy().whenComplete((done, failure) -> {
+            // A machine whose disks cannot be flushed or closed has stopped all the same, and must not block its name.
+            if (failure == null || (Causes.of(failure) instanceof MachineException e && e.getCause() instanceof IOException)) {
+                table.remove(machine);
+            }
+        });
     }
 
     private Machine machine(JsonNode body) {

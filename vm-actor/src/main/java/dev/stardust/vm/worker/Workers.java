@@ -263,7 +263,18 @@ public final class Workers implements AutoCloseable {
                     killIfItHangs(slot, asked);
                     return asked.exceptionallyComposeAsync(failure -> slot.killed ? slot.gone : asked, loop);
                 })
+                .exceptionallyCompose(failure -> forgetIfGone(machine, failure)
+                        .thenCompose(checked -> CompletableFuture.failedStage(failure)))
                 .thenCompose(done -> destroyed(machine));
+    }
+
+    /** A worker drops a machine whose disks failed while it was destroyed. */
+    private CompletionStage<?> forgetIfGone(RemoteMachine machine, Throwable failure) {
+        return WorkerException.of(failure).code() != WorkerException.Code.MACHINE
+                ? CompletableFuture.completedStage(null)
+                : machine.status().handle((status, gone) -> gone).thenCompose(gone ->
+                        gone != null && WorkerException.of(gone).code() == WorkerException.Code.NO_SUCH_VM
+                                ? destroyed(machine) : CompletableFuture.completedStage(null));
     }
 
     private void killIfItHangs(WorkerSlot slot, CompletableFuture<Void> asked) {

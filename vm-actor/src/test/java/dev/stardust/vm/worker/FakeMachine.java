@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import java.io.IOException;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineException;
@@ -15,8 +16,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A machine that only records its calls. The command line {@code fail} makes its creation fail, and {@code stay} its
- * start.
+ * A machine that only records its calls. The command line {@code fail} makes its creation fail, {@code stay} its
+ * start, and {@code unflushed} its last flush.
  */
 final class FakeMachine implements Machine {
     private final String name;
@@ -92,7 +93,9 @@ final class FakeMachine implements Machine {
 
     @Override
     public CompletionStage<Void> destroy() {
-        return to(Phase.ENDED);
+        return new String(state, StandardCharsets.UTF_8).equals("unflushed")
+                ? CompletableFuture.failedFuture(new MachineException("cannot flush", new IOException("I/O error")))
+                : to(Phase.ENDED);
     }
 
     private synchronized CompletionStage<Void> restore(MachineState saved) {

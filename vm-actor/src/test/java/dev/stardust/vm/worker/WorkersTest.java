@@ -84,6 +84,17 @@ class WorkersTest {
     }
 
     @Test
+    void aFailedLastFlushIsReportedAndFreesTheName() throws Exception {
+        workers = open(settings(50));
+        RemoteMachine a = await(workers.create(spec("a", 1, "unflushed"), false));
+
+        assertTrue(assertThrows(Exception.class, () -> await(a.destroy())).getMessage().contains("cannot flush"));
+
+        assertEquals(Set.of(), names());
+        assertEquals("a", create("a").name());
+    }
+
+    @Test
     void preStartsTheNextWorker() throws Exception {
         workers = open(settings(2));
         String first = create("a").workerId();

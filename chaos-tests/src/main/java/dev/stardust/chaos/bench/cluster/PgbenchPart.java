@@ -78,7 +78,7 @@ public final class PgbenchPart {
 
     private void fillDatabase(String vm) {
         shell(vm, "timeout 600 sh -c 'until pg_isready -q -h /tmp -U postgres; do sleep 1; done'");
-        shell(vm, "pgbench -h /tmp -U postgres -i -I dtGvp -s " + SCALE + " && psql -h /tmp -U postgres -c checkpoint");
+        shell(vm, "PGDATABASE=postgres pgbench -h /tmp -U postgres -i -I dtGvp -s " + SCALE + " && psql -h /tmp -U postgres -c checkpoint");
     }
 
     private void compare(int rounds, int seconds, Report report) {
@@ -110,7 +110,7 @@ public final class PgbenchPart {
     }
 
     private double pgbench(String vm, int seconds) {
-        String output = shell(vm, "pgbench -h /tmp -U postgres -c " + CLIENTS + " -T " + seconds);
+        String output = shell(vm, "PGDATABASE=postgres pgbench -h /tmp -U postgres -c " + CLIENTS + " -T " + seconds);
         Matcher rate = RATE.matcher(output);
         ToolException.require(rate.find(), "pgbench printed no transaction rate in VM " + vm + ": " + output);
         return Double.parseDouble(rate.group(1));
