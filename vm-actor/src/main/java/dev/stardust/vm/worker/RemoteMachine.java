@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.cluster.protocol.Causes;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -206,5 +207,10 @@ public final class RemoteMachine implements Machine {
             WorkerException cause = WorkerException.of(failure);
             throw new MachineException(cause.getMessage(), cause);
         });
+    }
+
+    /** Whether a method of a remote machine failed because its worker responded with that code. */
+    static boolean hasCode(Throwable failure, WorkerException.Code code) {
+        return Causes.of(failure).getCause() instanceof WorkerException response && response.code() == code;
     }
 }

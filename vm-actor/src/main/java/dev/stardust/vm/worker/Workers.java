@@ -270,10 +270,10 @@ public final class Workers implements AutoCloseable {
 
     /** A worker drops a machine whose disks failed while it was destroyed. */
     private CompletionStage<?> forgetIfGone(RemoteMachine machine, Throwable failure) {
-        return WorkerException.of(failure).code() != WorkerException.Code.MACHINE
+        return !RemoteMachine.hasCode(failure, WorkerException.Code.MACHINE)
                 ? CompletableFuture.completedStage(null)
                 : machine.status().handle((status, gone) -> gone).thenCompose(gone ->
-                        gone != null && WorkerException.of(gone).code() == WorkerException.Code.NO_SUCH_VM
+                        gone != null && RemoteMachine.hasCode(gone, WorkerException.Code.NO_SUCH_VM)
                                 ? destroyed(machine) : CompletableFuture.completedStage(null));
     }
 
