@@ -190,6 +190,7 @@ missing_packages() { # purpose
       command -v mkfs.btrfs >/dev/null || [ -x /usr/sbin/mkfs.btrfs ] || wanted+=(btrfs-progs)
       command -v sfdisk >/dev/null || [ -x /usr/sbin/sfdisk ] || wanted+=(fdisk)
       command -v docker-registry >/dev/null || wanted+=(docker-registry)
+      command -v buildah >/dev/null || wanted+=(buildah)
       command -v sbsign >/dev/null || wanted+=(sbsigntool)
       command -v openssl >/dev/null || wanted+=(openssl)
       [ -e /usr/share/shim/debian-uefi-ca.der ] || wanted+=(shim-unsigned)

@@ -107,6 +107,8 @@ enum {
     OP_MOUNT_PERSISTENT,
     OP_LIST_PARKED,
     OP_DISK_REQUEST = 19,
+    OP_PUT_FILE = 30,
+    OP_MOUNT_FILE,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

@@ -3,6 +3,7 @@
 #include "agent.h"
 #include "container.h"
 #include "deferred.h"
+#include "files.h"
 #include "filesystems.h"
 #include "hold.h"
 #include "hotplug/hotplug.h"
@@ -273,6 +274,12 @@ void call(const struct frame *frame) {
         break;
     case OP_MOUNT_VOLUME:
         volume_mount(frame);
+        break;
+    case OP_PUT_FILE:
+        files_put(frame);
+        break;
+    case OP_MOUNT_FILE:
+        files_mount(frame);
         break;
     case OP_MOUNT_PERSISTENT:
         mount_persistent(frame->stream);

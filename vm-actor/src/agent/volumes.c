@@ -7,6 +7,7 @@
 #include "grow.h"
 #include "hotplug/hotplug.h"
 #include "poll.h"
+#include "populate.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -154,6 +155,27 @@ static const char *mount_any(const char *name, const char *path, bool is_folder,
     return NULL;
 }
 
+/* Like mount_any, for a writable volume that starts with the files that it covers. */
+static const char *mount_populated(const char *serial, const char *path) {
+    int covered = folders_make(path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (covered < 0) {
+        return "cannot create the mount point";
+    }
+    const char *wrong = mount_any(serial, path, false, false);
+    int volume = wrong == NULL ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    bool failed = wrong == NULL && !populate(covered, path, is_empty(volume));
+    int error = errno;
+    close(covered);
+    if (volume >= 0) {
+        close(volume);
+    }
+    if (failed) {
+        umount2(path, MNT_DETACH);
+    }
+    errno = error;
+    return failed ? "cannot copy the image's files into it" : wrong;
+}
+
 static struct volume *find(const char *serial) {
     for (int i = 0; i < count; i++) {
         if (strcmp(mounted[i].serial, serial) == 0) {
@@ -188,7 +210,8 @@ void volume_mount(const struct frame *frame) {
     } else if (known != NULL || count == MAX_VOLUMES) {
         fail(frame->stream, EBUSY, "the disk is already mounted, or too many volumes are mounted");
     } else {
-        const char *wrong = mount_any(serial, path, tag != NULL, read_only);
+        bool populates = tag == NULL && !read_only && number_field(frame, T_MODE, 0) != 0;
+        const char *wrong = populates ? mount_populated(serial, path) : mount_any(serial, path, tag != NULL, read_only);
         if (wrong != NULL) {
             fail(frame->stream, errno, "%s", wrong);
         } else {

@@ -226,6 +226,8 @@ class ArchitectureTest {
                                     "dev.stardust.ops.resource..",
                                     // Builds images, copies files and starts local nodes.
                                     "dev.stardust.ops.build..",
+                                    // Translates Compose files.
+                                    "dev.stardust.ops.compose..",
                                     "dev.stardust.ops.copy..",
                                     "dev.stardust.ops.local..",
                                     "dev.stardust.ops.setup..",

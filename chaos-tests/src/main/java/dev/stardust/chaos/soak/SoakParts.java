@@ -48,6 +48,8 @@ final class SoakParts {
             linux("sequences", "PortableSequence"),
             linux("commands", "Everyday.*|Launcher|Readme|PortableApi"),
             linux("shop", "NetworkShop"),
+            linux("compose", "Compose"),
+            linux("compose-shop", "ComposeShop"),
             linux("network", "ClusterNetwork|NetworkGuests"),
             linux("linux", ".*"),
             new TestGroup("other", ".*"));

@@ -87,7 +87,16 @@ final class NetworkHosts implements AutoCloseable {
     }
 
     private void serve(String... command) throws IOException {
-        servers.add(new ProcessBuilder(outside.wrap(List.of(command)))
+        serve(outside, command);
+    }
+
+    /** Runs a server in a host's namespace until the hosts are closed. */
+    void serveOn(String host, String... command) throws IOException {
+        serve(namespaces.get(host), command);
+    }
+
+    private void serve(Network.Namespace namespace, String... command) throws IOException {
+        servers.add(new ProcessBuilder(namespace.wrap(List.of(command)))
                 .redirectErrorStream(true)
                 .redirectOutput(Redirect.DISCARD)
                 .start());

@@ -214,6 +214,45 @@ class BucketBackupTest {
         }
     }
 
+    @Test
+    @Tag("soak")
+    void theSecretsOfABackupNeedItsKey() throws Exception {
+        ContainerRequirements.assumeContainers();
+        String url = S3Server.shared().url(prefix);
+        Path key = directory.resolve("recovery.key");
+        String large = "hush".repeat(50_000);
+        try (BucketCluster cluster = new BucketCluster(directory.resolve("one"), 1)) {
+            cluster.out("image import --name app " + DaxImage.write(directory, 1));
+            assertTrue(
+                    cluster.operator.with("secret set small", "hush").ok().err().contains("export-key"));
+            cluster.out("cluster export-key " + key);
+            assertEquals(
+                    "", cluster.operator.with("secret set large", large).ok().err());
+            cluster.operator
+                    .with(
+                            "deploy",
+                            """
+                    name: d
+                    vms:
+                      - {name: db, image: app, runtime: container, memory: 32MiB, command: [sleep, "999"], stopTimeoutS: 0,
+                         env: {KEY: {secret: small}}, files: [{path: /large, secret: large}]}
+                    """)
+                    .ok();
+            cluster.out("cluster backup --to " + url);
+        }
+        try (BucketCluster cluster = new BucketCluster(directory.resolve("two"), 1)) {
+            for (String option : List.of("--dry-run", "--yes")) {
+                assertRefused(
+                        "stardust cluster import-key FILE",
+                        cluster.operator.type("cluster restore " + option + " --from " + url));
+            }
+            cluster.out("cluster import-key " + key);
+            cluster.out("cluster restore --yes --from " + url);
+            cluster.out("prune");
+            assertEquals("hush\n" + large, cluster.operator.shell("db", "echo $KEY; cat /large"));
+        }
+    }
+
     /** Each request finds the VM of an earlier one, until that VM has started and turns out to lack its secret. */
     private static void assertOverlappingRestoresFail(BucketCluster cluster, String url) {
         ApiClient api = cluster.nodes.client(cluster.operator.at());

@@ -1,10 +1,10 @@
 package dev.stardust.chunk.store;
 
-import java.util.List;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
+import java.util.List;
 import java.util.function.Consumer;
 
 /** Finds and reads the records of a store's chunks, and quarantines damaged ones. The caller keeps the segments open. */

@@ -23,6 +23,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
 import dev.stardust.ops.resource.Resizes;
+import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Stats;
@@ -64,6 +65,7 @@ final class OpenApi {
             Images.class,
             Memories.class,
             Networks.class,
+            Secrets.class,
             Nodes.class,
             Resizes.class,
             SecureBoot.class,

@@ -24,8 +24,10 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -63,6 +65,8 @@ final class BackupRestorer {
     private static final int ENTRIES_PER_CHANGE = 8;
 
     private static final int CONCURRENT_STARTS = 8;
+    private static final String IMPORT_KEY =
+            "run 'stardust cluster import-key FILE' on a new cluster, with the file from 'cluster export-key'";
     private static final int LISTED_CONFLICTS = 5;
 
     private final Member member;
@@ -95,6 +99,7 @@ final class BackupRestorer {
         Map<String, String> failures =
                 new RestoreChecks(member).ofVms(picture, missing, vm -> requiredHost(picture, vm));
         for (VmEntry vm : missing) {
+            whyNoSecrets(picture, vm).ifPresent(why -> failures.put(vm.spec().name(), why));
             vm.spec().extras().volumes().stream()
                     .map(VolumeMount::name)
                     .filter(name -> !backup.volumes().containsKey(name)
@@ -126,8 +131,12 @@ final class BackupRestorer {
         assignHosts();
         warnings.addAll(backup.warnings());
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
-            warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first run"
-                    + " 'stardust cluster encrypt --recovery-key FILE' on a new cluster");
+            warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first "
+                    + IMPORT_KEY);
+        }
+        if (!hasKey && !backup.keys(Kind.SECRET_VERSIONS).isEmpty()) {
+            warnings.add("the secrets are not restored, because this cluster lacks the backup's key. To get them, "
+                    + IMPORT_KEY);
         }
     }
 
@@ -234,7 +243,9 @@ final class BackupRestorer {
         boolean networkInUse = !NetworkMember.all(current()).isEmpty();
         List<String> keys = backup.entries().keySet().stream()
                 .filter(key -> !key.equals(SUBNET) && !(networkInUse && key.equals(NETWORK_ENCRYPTION)))
-                .filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key("")))
+                .filter(key -> hasKey
+                        || Stream.of(Kind.MEMORIES, Kind.SECRETS, Kind.SECRET_VERSIONS)
+                                .noneMatch(kind -> key.startsWith(kind.key(""))))
                 // Garbage collection deletes a boot set whose image is not restored yet.
                 .sorted(Comparator.comparing(key -> key.startsWith(Kind.FIRST_READS.key(""))))
                 .toList();
@@ -350,11 +361,28 @@ final class BackupRestorer {
         }
         VmEntry pinned =
                 hosts.containsKey(saved.host()) ? saved.pinnedTo(picture.hostName(hosts.get(saved.host()))) : saved;
-        VmEntry vm = hasKey ? pinned : pinned.with(pinned.spec().withRegions(null));
+        whyNoSecrets(picture, saved).ifPresent(why -> {
+            throw new ClusterException(ErrorCode.REFUSED, why);
+        });
+        VmEntry vm = hasKey
+                ? pinned
+                : SecretReferences.withVersions(
+                        pinned.with(pinned.spec().withRegions(null)),
+                        use -> picture.find(Kind.SECRETS, use.secret()).orElse(use.version()));
         Leader leader = member.leader();
         return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts, replyTo))
                 .thenCompose(decision -> leader.follow(decision, progress -> {}))
                 .thenCompose(added -> starts ? requireSecrets(vm) : CompletableFuture.completedStage(null));
+    }
+
+    /** Without the backup's key, a VM gets the values that this cluster has under the same names. */
+    private Optional<String> whyNoSecrets(Picture picture, VmEntry vm) {
+        return SecretReferences.usesOf(vm.spec()).stream()
+                .map(SecretUse::secret)
+                .filter(secret -> !hasKey && picture.find(Kind.SECRETS, secret).isEmpty())
+                .findFirst()
+                .map(secret -> "its secret " + secret + " is encrypted with a key that this cluster lacks. Either "
+                        + IMPORT_KEY + ", or enter the value with 'stardust secret set " + secret + "'");
     }
 
     /** A guest starts without its secrets, but its command does not. The VM is removed, so that a repeated restore starts it. */

@@ -194,7 +194,9 @@ public final class BundleReader {
 
     private static PackedVm withSecrets(PackedVm vm, Map<String, String> files) {
         Map<String, String> given = files == null ? Map.of() : files;
-        if (!given.keySet().equals(vm.secrets())) {
+        if (!given.keySet().equals(vm.secrets())
+                || given.values().stream()
+                        .anyMatch(file -> !String.valueOf(file).contains("/"))) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     vm.secrets().isEmpty()

@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
             ClusterAdminCommands.Restore.class,
             EncryptionCommands.Encrypt.class,
             EncryptionCommands.ExportKey.class,
+            EncryptionCommands.ImportKey.class,
             EncryptionCommands.RotateKey.class,
             ClusterAdminCommands.ResetKey.class
         })

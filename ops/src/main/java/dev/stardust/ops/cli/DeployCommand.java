@@ -6,7 +6,6 @@ import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Operation;
 import java.io.PrintWriter;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -15,20 +14,20 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 @Command(
         name = "deploy",
         mixinStandardHelpOptions = true,
         description = {
-            "Create or update the VMs described in a deployment file.",
+            "Create or update the VMs described in a deployment file or a Compose file.",
             "When you deploy a file again, VMs that already match it are left alone. Changes of size and devices are applied live where possible. Other VMs are"
                     + " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
                     + " happen."
         },
         footer = {
             "stardust deploy shop.yaml",
+            "stardust deploy --build compose.yaml compose.prod.yaml",
             "stardust deploy --dry-run --prune shop.yaml",
             "stardust deploy --name staging --port 8080=8081 shop.yaml"
         })
@@ -60,44 +59,55 @@ final class DeployCommand implements Callable<Integer> {
             description = "Return once the cluster has accepted the deployment, without waiting for the VMs to start.")
     private boolean detach;
 
-    @Parameters(
-            paramLabel = "FILE",
-            converter = TextFiles.AsTyped.class,
-            arity = "0..1",
-            description = "Deployment file, or - for standard input.")
-    private Path file;
+    @Mixin
+    private DeployFiles files;
+
+    @Option(names = "--build", description = "Build the images of a Compose file again, even if the cluster has them.")
+    private boolean rebuilds;
 
     @Spec
     private CommandSpec spec;
 
     @Override
     public Integer call() {
-        if (planned == null
-                ? file == null
-                : file != null
+        if (planned != null
+                && (files.isGiven()
                         || dryRun
+                        || rebuilds
                         || overrides.isGiven()
-                        || !options.query().isEmpty()) {
+                        || !options.query().isEmpty())) {
             throw new CliException(
                     CliException.USAGE,
                     "deploy needs either a FILE, or --plan ID without --dry-run, --prune, --fresh-disk, --name and --port");
+        }
+        DeployFiles.Source source = planned == null ? files.read(overrides.name()) : null;
+        if (rebuilds && (dryRun || source.compose() == null)) {
+            throw new CliException(CliException.USAGE, "--build applies only to a Compose file, and not to --dry-run");
         }
         ApiClient client = node.client();
         if (planned != null) {
             return follow(client, client.tree(Deployments.APPLY, null, "", planned));
         }
-        String text = TextFiles.read(file);
-        String query = overrides.addedTo(options.query(), client);
-        Plan plan = ApiClient.read(upload(client, file, text, Deployments.PLAN, query), Plan.class);
+        String query = overrides.addedTo(options.query(), client, source);
+        if (source.compose() != null) {
+            new ComposeSetup(
+                            client,
+                            source.compose(),
+                            dryRun ? ComposeSetup.Mode.PREVIEW : ComposeSetup.Mode.DEPLOY,
+                            rebuilds)
+                    .run();
+        }
+        Plan plan = ApiClient.read(upload(client, source, Deployments.PLAN, query), Plan.class);
         PrintWriter out = spec.commandLine().getOut();
         if (dryRun) {
             output.print(out, plan, o -> changes(plan).print(o));
+            printLimits(spec.commandLine().getErr(), source);
             return 0;
         }
         PrintWriter err = spec.commandLine().getErr();
         plan.changes().forEach(change -> announce(err, change));
         err.flush();
-        return follow(client, upload(client, file, text, Deployments.DEPLOY, query));
+        return follow(client, upload(client, source, Deployments.DEPLOY, query));
     }
 
     /** Waits for the deployment. With --detach, waits only until the job reports its planned changes or fails. */
@@ -115,6 +125,14 @@ final class DeployCommand implements Callable<Integer> {
                 Plan.class);
         output.print(out, result, o -> (detach ? changes(result) : PsCommand.table(result.vms())).print(o));
         return 0;
+    }
+
+    /** Prints which services of a Compose project cannot migrate or fail over. */
+    static void printLimits(PrintWriter out, DeployFiles.Source source) {
+        if (source.compose() != null) {
+            source.compose().limits().forEach(limit -> out.println(Printable.of(limit)));
+            out.flush();
+        }
     }
 
     static TextTable changes(Plan plan) {
@@ -188,10 +206,14 @@ final class DeployCommand implements Callable<Integer> {
     }
 
     /** Posts a deployment file and returns the response; see {@link ApiClient#tree}. */
-    static JsonNode upload(ApiClient client, Path file, String text, Operation<String, ?> operation, String query) {
+    static JsonNode upload(ApiClient client, DeployFiles.Source source, Operation<String, ?> operation, String query) {
         return client.postText(
                 operation.path() + (query.isEmpty() ? "" : "?" + query),
-                text,
-                Map.of("Content-Type", "application/yaml", "X-File-Name", ApiClient.escape(file.toString())));
+                source.text(),
+                Map.of(
+                        "Content-Type",
+                        "application/yaml",
+                        "X-File-Name",
+                        ApiClient.escape(source.name().toString())));
     }
 }

@@ -21,14 +21,17 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deployment",
         mixinStandardHelpOptions = true,
-        description = "List, scale, roll back and remove deployments.",
+        description = "List, scale, stop, roll back and remove deployments.",
         footer = "stardust deployment ls",
         subcommands = {
             DeploymentCommand.Ls.class,
             DeploymentCommand.Inspect.class,
             DeploymentCommand.History.class,
             DeploymentCommand.Scale.class,
+            DeploymentCommand.Promote.class,
             DeploymentCommand.Rollback.class,
+            DeploymentCommand.Stop.class,
+            DeploymentCommand.Start.class,
             DeploymentCommand.Quota.class,
             DeploymentCommand.Remove.class
         })
@@ -190,7 +193,7 @@ final class DeploymentCommand {
             mixinStandardHelpOptions = true,
             description = {
                 "Roll a deployment back to an earlier revision.",
-                "VMs that are not part of that revision are stopped."
+                "VMs that are not part of that revision are stopped. Without a revision, an update that is held after its canaries is undone."
             },
             footer = {"stardust deployment rollback shop", "stardust deployment rollback shop 3"})
     static final class Rollback extends Deploying {
@@ -204,6 +207,48 @@ final class DeploymentCommand {
         @Override
         Plan fetch(ApiClient client) {
             return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision));
+        }
+    }
+
+    @Command(
+            name = "promote",
+            mixinStandardHelpOptions = true,
+            description = "Continue an update that is held after its canaries.",
+            footer = "stardust deployment promote shop")
+    static final class Promote extends Deploying {
+        @Override
+        Plan fetch(ApiClient client) {
+            return follow(client, Deployments.PROMOTE, null);
+        }
+    }
+
+    @Command(
+            name = "stop",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Stop all VMs of a deployment.",
+                "Each VM stops before the VMs that it depends on, and keeps its disks."
+            },
+            footer = "stardust deployment stop shop")
+    static final class Stop extends Deploying {
+        @Override
+        Plan fetch(ApiClient client) {
+            return follow(client, Deployments.STOP, null);
+        }
+    }
+
+    @Command(
+            name = "start",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Start all VMs of a deployment.",
+                "The VMs start in the order of their dependencies, and jobs run again."
+            },
+            footer = "stardust deployment start shop")
+    static final class Start extends Deploying {
+        @Override
+        Plan fetch(ApiClient client) {
+            return follow(client, Deployments.START, null);
         }
     }
 

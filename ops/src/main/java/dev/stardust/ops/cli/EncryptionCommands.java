@@ -40,6 +40,18 @@ final class EncryptionCommands {
         return id == null ? "none" : id.substring(0, ID_DIGITS);
     }
 
+    private static String readKey(Path recoveryKey) {
+        try (InputStream in = Files.newInputStream(recoveryKey)) {
+            byte[] key = in.readNBytes(MAX_KEY_BYTES);
+            HostKeys.idOf(key); // Keeps any other file from being sent.
+            return new String(key, StandardCharsets.US_ASCII);
+        } catch (NoSuchFileException e) {
+            throw new CliException(CliException.NOT_FOUND, "there is no file " + recoveryKey + ": check the path", e);
+        } catch (IOException e) {
+            throw new CliException(CliException.REFUSED, "cannot use " + recoveryKey + ": " + e.getMessage(), e);
+        }
+    }
+
     private static String size(Long bytes) {
         return bytes == null ? "-" : Units.bytes(bytes);
     }
@@ -78,22 +90,9 @@ final class EncryptionCommands {
                             () -> Jobs.run(
                                     client,
                                     Encryption.ENCRYPT,
-                                    new Encryption.Encrypt(recoveryKey == null ? null : readKey()),
+                                    new Encryption.Encrypt(recoveryKey == null ? null : readKey(recoveryKey)),
                                     "",
                                     this::printProgress));
-        }
-
-        private String readKey() {
-            try (InputStream in = Files.newInputStream(recoveryKey)) {
-                byte[] key = in.readNBytes(MAX_KEY_BYTES);
-                HostKeys.idOf(key); // Keeps any other file from being sent.
-                return new String(key, StandardCharsets.US_ASCII);
-            } catch (NoSuchFileException e) {
-                throw new CliException(
-                        CliException.NOT_FOUND, "there is no file " + recoveryKey + ": check the path", e);
-            } catch (IOException e) {
-                throw new CliException(CliException.REFUSED, "cannot use " + recoveryKey + ": " + e.getMessage(), e);
-            }
         }
 
         private void printProgress(ClusterProgress all) {
@@ -222,6 +221,29 @@ final class EncryptionCommands {
                         "some hosts still need their old master key. " + String.join(". ", failures));
             }
             return 0;
+        }
+    }
+
+    @Command(
+            name = "import-key",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Adopt the recovery key of another cluster.",
+                "A new cluster can then restore the secrets and the persistent memory in that cluster's backups. It must not have a key yet."
+            },
+            footer = "stardust cluster import-key recovery.key")
+    static final class ImportKey extends ResultCommand<Named> {
+        @Parameters(paramLabel = "FILE", description = "File from 'stardust cluster export-key'.")
+        private Path file;
+
+        @Override
+        Named fetch(ApiClient client) {
+            return client.ask(Encryption.IMPORT, new Encryption.Encrypt(readKey(file)));
+        }
+
+        @Override
+        void show(PrintWriter out, Named key) {
+            out.println("the cluster key is now " + shortId(key.name()));
         }
     }
 }

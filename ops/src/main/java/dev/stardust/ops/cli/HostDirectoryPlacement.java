@@ -47,7 +47,8 @@ final class HostDirectoryPlacement {
         }
     }
 
-    private static String localHost(ApiClient client, Object folder) {
+    /** Returns the name of the connected node's host, which must have the directory. */
+    static String localHost(ApiClient client, Object folder) {
         if (!isHere(client, Path.of(folder.toString()))) {
             throw refused(
                     folder,

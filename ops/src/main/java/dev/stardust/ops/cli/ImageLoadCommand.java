@@ -72,6 +72,14 @@ final class ImageLoadCommand implements Callable<Integer> {
                                 + archive + "'"));
         ApiClient client = node.client();
         String name = ImagePull.seek(client, reference, true).name();
+        replace(client, archive, name);
+        spec.commandLine().getOut().println("Loaded image: " + name);
+        spec.commandLine().getOut().flush();
+        return 0;
+    }
+
+    /** Imports an archive under a name that another image may have. */
+    static void replace(ApiClient client, Path archive, String name) {
         String passing = "loading-" + UUID.randomUUID().toString().substring(0, 8);
         ImageImport.byNode(client, passing, archive, null);
         try {
@@ -79,9 +87,6 @@ final class ImageLoadCommand implements Callable<Integer> {
         } finally {
             client.ask(Images.REMOVE, null, passing);
         }
-        spec.commandLine().getOut().println("Loaded image: " + name);
-        spec.commandLine().getOut().flush();
-        return 0;
     }
 
     /** Returns the first tag of the first image in the archive. */

@@ -30,8 +30,9 @@ final class ImageOptions {
 
     @Option(
             names = "--secret",
-            paramLabel = "NAME=FILE",
-            description = "Make a file on the VM's host available to the command as /run/secrets/NAME. Repeatable.")
+            paramLabel = "NAME[=FILE]",
+            description =
+                    "Make the cluster's secret NAME, or a file on the VM's host, available to the command as /run/secrets/NAME. Repeatable.")
     private List<String> secrets = List.of();
 
     @Option(
@@ -59,7 +60,7 @@ final class ImageOptions {
         return remove;
     }
 
-    /** Returns the path on the VM's host of each secret, by name. */
+    /** Returns the path on the VM's host or the name in the cluster of each secret, by name. */
     Map<String, String> secrets() {
         Map<String, String> files = new LinkedHashMap<>();
         secrets.forEach(secret -> addSecret(secret, files));
@@ -111,8 +112,12 @@ final class ImageOptions {
 
     private static void addSecret(String text, Map<String, String> into) {
         int equals = text.indexOf('=');
+        if (equals < 0 && !text.isEmpty() && !text.contains("/")) {
+            into.put(text, text);
+            return;
+        }
         if (equals < 1 || equals == text.length() - 1) {
-            throw new CliException(CliException.USAGE, "--secret must be NAME=FILE, not '" + text + "'");
+            throw new CliException(CliException.USAGE, "--secret must be NAME or NAME=FILE, not '" + text + "'");
         }
         into.put(
                 text.substring(0, equals),

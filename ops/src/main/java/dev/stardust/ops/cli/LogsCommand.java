@@ -1,9 +1,7 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
-import java.nio.charset.StandardCharsets;
 import java.time.Clock;
 import java.time.ZoneId;
 import java.util.concurrent.Callable;
@@ -21,7 +19,7 @@ import picocli.CommandLine.Spec;
             "Print a VM's console output.",
             "This is the output of the serial port, which includes the output of the VM's main command."
         },
-        footer = "stardust logs -f --tail 20 web")
+        footer = {"stardust logs -f --tail 20 web", "stardust logs -f --deployment shop"})
 final class LogsCommand implements Callable<Integer> {
     private static final long POLL_MS = 250;
 
@@ -54,7 +52,13 @@ final class LogsCommand implements Callable<Integer> {
             description = "With -f, stop following after this many seconds (default: no limit).")
     private int forSeconds;
 
-    @Parameters(paramLabel = "VM", description = "Name of the VM.")
+    @Option(
+            names = "--deployment",
+            paramLabel = "NAME",
+            description = "Print the output of all VMs of a deployment, each line after its VM's name.")
+    private String deployment;
+
+    @Parameters(paramLabel = "VM", arity = "0..1", description = "Name of the VM.")
     private String vm;
 
     @Spec
@@ -62,65 +66,34 @@ final class LogsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
+        if ((vm == null) == (deployment == null)) {
+            throw new CliException(CliException.USAGE, "logs needs either a VM or --deployment NAME");
+        }
         ApiClient client = node.client();
         PrintWriter out = spec.commandLine().getOut();
-        long offset = since == null ? 0 : offsetSince(client);
+        Long sinceMs =
+                since == null ? null : PointInTime.epochMs("--since", since, Clock.system(ZoneId.systemDefault()));
         long end = forSeconds == 0 ? Long.MAX_VALUE : System.nanoTime() + forSeconds * 1_000_000_000L;
-        StringBuilder held = new StringBuilder();
-        boolean first = true;
-        while (true) {
-            // Check the state before reading the log, so that the last output of a stopping VM is not missed.
-            boolean over = follow
-                    && StoppedStates.has(
-                            client.tree(Vms.GET, null, "", vm).path("state").asText());
-            Guests.Log part = client.askWith("offset=" + offset, Guests.LOG, null, vm);
-            byte[] bytes = part.data();
-            offset = part.next();
-            held.append(new String(bytes, StandardCharsets.UTF_8));
-            if (bytes.length > 0 && !(first && tail >= 0 && part.more())) {
-                String text = taken(held);
-                out.print(first && tail >= 0 ? lastLines(text, tail) : text);
-                out.flush();
-                first = false;
-            }
-            if (part.more()) {
-                continue;
-            }
-            first = false;
-            if (!follow || over || System.nanoTime() > end) {
-                return 0;
-            }
+        DeploymentLog merged = deployment == null ? null : new DeploymentLog(client, deployment, sinceMs, tail, out);
+        VmLog single = vm == null ? null : new VmLog(client, vm, sinceMs, tail);
+        while ((merged == null ? print(client, single, out) : merged.print(follow))
+                && System.nanoTime() <= end
+                && !out.checkError()) {
             Thread.sleep(POLL_MS);
         }
+        return merged == null ? 0 : merged.finish(follow);
     }
 
-    private long offsetSince(ApiClient client) {
-        long sinceMs = PointInTime.epochMs("--since", since, Clock.system(ZoneId.systemDefault()));
-        return client.askWith("sinceMs=" + sinceMs, Guests.SEEK_LOG, null, vm).next();
-    }
-
-    /**
-     * Drains the buffer and converts CRLF to LF. A trailing CR stays buffered, because its LF may come with the next
-     * read.
-     */
-    private static String taken(StringBuilder held) {
-        boolean half = held.charAt(held.length() - 1) == '\r';
-        String text = held.substring(0, held.length() - (half ? 1 : 0)).replace("\r\n", "\n");
-        held.setLength(0);
-        held.append(half ? "\r" : "");
-        return text;
-    }
-
-    private static String lastLines(String text, int lines) {
-        if (lines == 0) {
-            return "";
-        }
-        int at = text.length();
-        for (int seen = 0; at > 0; at--) {
-            if (text.charAt(at - 1) == '\n' && at != text.length() && ++seen == lines) {
-                break;
-            }
-        }
-        return text.substring(at);
+    /** Returns whether to continue. */
+    private boolean print(ApiClient client, VmLog log, PrintWriter out) {
+        // Check the state before reading the log, so that the last output of a stopping VM is not missed.
+        boolean runs = follow
+                && !StoppedStates.has(
+                        client.tree(Vms.GET, null, "", vm).path("state").asText());
+        log.read(text -> {
+            out.print(text);
+            out.flush();
+        });
+        return runs;
     }
 }

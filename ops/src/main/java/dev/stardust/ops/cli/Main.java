@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -164,6 +165,9 @@ public final class Main {
         if (failure instanceof CliException e) {
             err.println("stardust: " + prefix + e.getMessage());
             code = e.exitCode();
+        } else if (failure instanceof ClusterException e) {
+            err.println("stardust: " + prefix + e.getMessage());
+            code = CliException.exitCodeOf(e.code().name());
         } else if (failure instanceof UncheckedIOException e) {
             code = report(e.getCause(), prefix, err);
         } else if (failure instanceof IOException e) {
@@ -216,9 +220,11 @@ public final class Main {
         all.put("pack", PackCommand.class);
         all.put("bundle", BundleCommand.class);
         all.put("validate", ValidateCommand.class);
+        all.put("convert", ConvertCommand.class);
         all.put("plan", PlanCommand.class);
         all.put("deploy", DeployCommand.class);
         all.put("deployment", DeploymentCommand.class);
+        all.put("secret", SecretCommand.class);
         all.put("run", RunCommand.class);
         all.put("ps", PsCommand.class);
         all.put("inspect", InspectCommand.class);

@@ -20,18 +20,24 @@ final class OverrideOptions {
             description = "Publish PORT instead of the host port FILE_PORT of the file, such as 8080=8081. Repeatable.")
     private List<String> ports = List.of();
 
+    /** Returns null if the option is not given. */
+    String name() {
+        return name;
+    }
+
     boolean isGiven() {
         return name != null || !ports.isEmpty();
     }
 
-    /** Appends these options to a query. An older node is refused, because it would change the original deployment. */
-    String addedTo(String query, ApiClient client) {
+    /** Appends these options to a query. An older node is refused, because it would change the original deployment. A translation has the name already. */
+    String addedTo(String query, ApiClient client, DeployFiles.Source source) {
         if (isGiven()) {
             NetworkCommand.requireSupport(client, "--name and --port");
         }
         return Stream.of(
                         Stream.of(query).filter(given -> !given.isEmpty()),
-                        Stream.ofNullable(name).map(given -> "name=" + ApiClient.escape(given)),
+                        Stream.ofNullable(source.compose() == null ? name : null)
+                                .map(given -> "name=" + ApiClient.escape(given)),
                         ports.stream().map(port -> "port=" + ApiClient.escape(port)))
                 .flatMap(parameters -> parameters)
                 .collect(Collectors.joining("&"));

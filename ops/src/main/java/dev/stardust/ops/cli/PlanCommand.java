@@ -3,17 +3,15 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Plan;
 import java.io.PrintWriter;
-import java.nio.file.Path;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Parameters;
 
 @Command(
         name = "plan",
         mixinStandardHelpOptions = true,
         description = {
             "Preview a deployment and save the plan.",
-            "The plan is kept for one hour. Apply it with 'stardust deploy --plan ID'."
+            "The plan is kept for one hour. Apply it with 'stardust deploy --plan ID'. The missing images of a Compose file are pulled or built."
         },
         footer = "stardust plan shop.yaml")
 final class PlanCommand extends ResultCommand<Plan> {
@@ -23,27 +21,25 @@ final class PlanCommand extends ResultCommand<Plan> {
     @Mixin
     private OverrideOptions overrides;
 
-    @Parameters(
-            paramLabel = "FILE",
-            converter = TextFiles.AsTyped.class,
-            description = "Deployment file, or - for standard input.")
-    private Path file;
+    @Mixin
+    private DeployFiles files;
+
+    private DeployFiles.Source source;
 
     @Override
     Plan fetch(ApiClient client) {
-        return ApiClient.read(
-                DeployCommand.upload(
-                        client,
-                        file,
-                        TextFiles.read(file),
-                        Deployments.KEEP_PLAN,
-                        overrides.addedTo(options.query(), client)),
-                Plan.class);
+        source = files.read(overrides.name());
+        String query = overrides.addedTo(options.query(), client, source);
+        if (source.compose() != null) {
+            new ComposeSetup(client, source.compose(), ComposeSetup.Mode.PLAN, false).run();
+        }
+        return ApiClient.read(DeployCommand.upload(client, source, Deployments.KEEP_PLAN, query), Plan.class);
     }
 
     @Override
     void show(PrintWriter out, Plan plan) {
         DeployCommand.changes(plan).print(out);
+        DeployCommand.printLimits(out, source);
         out.println("to apply this plan: stardust deploy --plan " + plan.id());
     }
 }

@@ -1,19 +1,17 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.ops.resource.Deployments;
-import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 @Command(
         name = "validate",
         mixinStandardHelpOptions = true,
         description = {
-            "Check a deployment file without changing anything.",
+            "Check a deployment file or a Compose file without changing anything.",
             "The file is checked against the cluster, for example that its images exist."
         },
         footer = "stardust validate shop.yaml")
@@ -24,20 +22,25 @@ final class ValidateCommand implements Callable<Integer> {
     @Mixin
     private OverrideOptions overrides;
 
-    @Parameters(
-            paramLabel = "FILE",
-            converter = TextFiles.AsTyped.class,
-            description = "Deployment file, or - for standard input.")
-    private Path file;
+    @Mixin
+    private DeployFiles files;
 
     @Spec
     private CommandSpec spec;
 
     @Override
     public Integer call() {
+        DeployFiles.Source source = files.read(overrides.name());
         ApiClient client = node.client();
-        DeployCommand.upload(client, file, TextFiles.read(file), Deployments.VALIDATE, overrides.addedTo("", client));
-        spec.commandLine().getOut().println(file + ": ok");
+        String query = overrides.addedTo("", client, source);
+        boolean complete = source.compose() == null
+                || new ComposeSetup(client, source.compose(), ComposeSetup.Mode.CHECK, false).run();
+        if (complete) {
+            DeployCommand.upload(client, source, Deployments.VALIDATE, query);
+        }
+        spec.commandLine()
+                .getOut()
+                .println(source.file() + (complete ? ": ok" : ": ok as far as it can be checked without its images"));
         spec.commandLine().getOut().flush();
         return 0;
     }

@@ -2,6 +2,7 @@ package dev.stardust.ops.deployment;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -12,11 +13,19 @@ import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.SecretReferences;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.StartOrder;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,13 +36,18 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
-/** Scales, rolls back and removes an existing deployment, and sets its quota. */
+/** Scales, promotes, rolls back, stops, starts and removes an existing deployment, and sets its quota. */
 public record DeploymentChanges(
         Supplier<Member> node, VmService vms, DeploymentService deployments, DeploymentViews views) {
-    /** Further removals wait here, because they would time out in the scheduler's queue. */
-    private static final int MAX_OPEN_REMOVALS = 200;
+    /** Further requests wait here, because they would time out in the scheduler's queue. */
+    private static final int MAX_OPEN_REQUESTS = 200;
+
+    private static final int MAX_FAILURES = 20;
 
     private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
         return node.get().catalog().current().thenApply(picture -> {
@@ -69,8 +83,72 @@ public record DeploymentChanges(
         });
     }
 
+    public CompletionStage<Plan> promote(String name, Job job) {
+        return history(name).thenCompose(all -> {
+            node.get().catalog().now().requireLevel(HostEntry.APPLICATION_LEVEL);
+            return deployments.starter().release(name, false, job::partial);
+        });
+    }
+
+    public CompletionStage<Plan> start(String name, Job job) {
+        return history(name).thenCompose(all -> {
+            Revision last = all.lastEntry().getValue();
+            return deployments.start(
+                    Revision.of(last.file(), last.text(), last.counts(), "start", false, Set.of())
+                            .overriding(last.overrides()),
+                    job);
+        });
+    }
+
+    /** Tries every VM, also after a failure. */
+    public CompletionStage<Plan> stop(String name, String caller) {
+        Map<String, String> failures = new ConcurrentSkipListMap<>();
+        return views.get(name)
+                .thenCompose(details -> inStopOrder(
+                        details.vms(), vm -> vms.shutDown(vm.name(), caller).exceptionally(failure -> {
+                            failures.put(vm.name(), "cannot stop " + vm.name() + ": " + Causes.text(failure));
+                            return null;
+                        })))
+                .thenCompose(done -> views.get(name))
+                .thenApply(details -> {
+                    if (!failures.isEmpty()) {
+                        throw new ClusterException(
+                                ErrorCode.REFUSED,
+                                failures.values().stream().limit(MAX_FAILURES).collect(Collectors.joining("\n")));
+                    }
+                    return new Plan(name, List.of(), null, null, details.vms());
+                });
+    }
+
+    /** Acts on each VM after all VMs that depend on it. */
+    private CompletionStage<Void> inStopOrder(List<Vms.Vm> all, Function<Vms.Vm, CompletionStage<Named>> action) {
+        Picture picture = node.get().catalog().now();
+        Function<Vms.Vm, Rules> rules =
+                vm -> picture.find(Kind.VMS, vm.name()).map(VmEntry::ruled).orElse(Rules.NONE);
+        List<List<Vms.Vm>> stages = new StartOrder(all.stream().map(rules)).stages(all, rules);
+        AsyncPermits permits = new AsyncPermits(MAX_OPEN_REQUESTS);
+        CompletionStage<Void> done = CompletableFuture.completedStage(null);
+        for (int i = stages.size() - 1; i >= 0; i--) {
+            List<Vms.Vm> stage = stages.get(i);
+            // Asynchronous, because a long run of requests that fail at once would overflow the stack.
+            done = done.thenCompose(before -> CompletableFuture.allOf(stage.stream()
+                    .map(vm -> permits.run(() -> Hosts.later(Duration.ZERO, () -> action.apply(vm))))
+                    .toArray(CompletableFuture[]::new)));
+        }
+        return done;
+    }
+
     public CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
         return history(name).thenCompose(all -> {
+            if (number == null
+                    && node.get()
+                            .catalog()
+                            .now()
+                            .find(Kind.ROLLOUTS, name)
+                            .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
+                            .isPresent()) {
+                return deployments.starter().release(name, true, job::partial);
+            }
             Integer wanted = number == null ? previousRevision(all) : number;
             if (wanted == null || !all.containsKey(wanted)) {
                 throw new ClusterException(
@@ -137,12 +215,7 @@ public record DeploymentChanges(
                                         "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
                                                 + ". Stop its VMs first, or add --force");
                             });
-                    AsyncPermits permits = new AsyncPermits(MAX_OPEN_REMOVALS);
-                    // Asynchronous, because a long run of removals that fail at once would overflow the stack.
-                    return CompletableFuture.allOf(details.vms().stream()
-                            .map(vm ->
-                                    permits.run(() -> Hosts.later(Duration.ZERO, () -> vms.remove(vm.name(), force))))
-                            .toArray(CompletableFuture[]::new));
+                    return inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force));
                 })
                 .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
                     if (!picture.index().vmsOf(name).isEmpty()) {
@@ -156,6 +229,13 @@ public record DeploymentChanges(
                     Revision.all(picture, name)
                             .keySet()
                             .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
+                    Set<String> named =
+                            SecretReferences.namedBy(Revision.all(picture, name).values());
+                    if (!named.isEmpty()) {
+                        then.addAll(SecretReferences.deleteUnused(
+                                        picture.with(then), version -> named.contains(version.getKey()))
+                                .then());
+                    }
                     return new Change<>(
                             List.of(picture.unchanged(Kind.DEPLOYMENTS, name), picture.unchanged(Kind.ROLLOUTS, name)),
                             then,

@@ -25,6 +25,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -92,23 +93,55 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
      */
     public CompletionStage<Plan> deploy(
             String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
-        return deploy(text, revision, plan, scaled, by, job, UnaryOperator.identity());
+        return deploy(parse(text, revision), revision, plan, scaled, by, job::partial, UnaryOperator.identity());
+    }
+
+    private static DeploymentSpec parse(String text, Revision revision) {
+        return SpecParser.parse(revision.file(), text, revision.counts(), revision.overridesOrNone());
+    }
+
+    /** A stored revision has passed its canaries, or is the remedy for a bad one. */
+    private static DeploymentSpec withoutCanary(Revision revision) {
+        DeploymentSpec spec = parse(revision.text(), revision);
+        return spec.update() == null
+                ? spec
+                : new DeploymentSpec(spec.name(), spec.vms(), spec.update().withoutCanary(), spec.prefix());
     }
 
     /** Deploys a stored revision again, to roll back or to scale. */
     CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
-        return deploy(revision.text(), revision, null, scaled, "", job, Resolved::withoutShrinking);
+        return deploy(withoutCanary(revision), revision, null, scaled, "", job::partial, Resolved::withoutShrinking);
+    }
+
+    /** Deploys some VMs of the current revision again. They keep their disks. */
+    public CompletionStage<Plan> deployOnly(Revision revision, Set<String> vms, Consumer<Plan> progress) {
+        return deploy(withoutCanary(revision), revision, null, Set.of(), "", progress, wanted -> wanted.only(vms));
+    }
+
+    /** Starts the VMs of the current revision as they are. A request that scales every entry to its present size does that. */
+    CompletionStage<Plan> start(Revision revision, Job job) {
+        DeploymentSpec spec = withoutCanary(revision);
+        Set<String> entries = spec.vms().stream()
+                .map(vm -> vm.name().replaceFirst("-[0-9]+$", ""))
+                .collect(Collectors.toSet());
+        return deploy(
+                new DeploymentSpec(spec.name(), spec.vms(), spec.update()),
+                revision,
+                null,
+                entries,
+                "",
+                job::partial,
+                Resolved::withoutShrinking);
     }
 
     private CompletionStage<Plan> deploy(
-            String text,
+            DeploymentSpec spec,
             Revision revision,
             String plan,
             Set<String> scaled,
             String by,
-            Job job,
+            Consumer<Plan> progress,
             UnaryOperator<Resolved> adjust) {
-        DeploymentSpec spec = SpecParser.parse(revision.file(), text, revision.counts(), revision.overridesOrNone());
         Set<String> groups = scaled.stream().map(spec.prefix()::concat).collect(Collectors.toSet());
         EventLog events = node.get().keepers().events();
         events.add("deployment", spec.name(), revision.note() + " started", by);
@@ -116,7 +149,7 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
                 .thenApply(adjust)
                 .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, groups))
                 .thenCompose(wanted -> starter.submit(
-                        spec.name(), wanted, SpecResolver.options(spec, wanted, revision, plan, groups), job))
+                        spec.name(), wanted, SpecResolver.options(spec, wanted, revision, plan, groups), progress))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",
                         spec.name(),

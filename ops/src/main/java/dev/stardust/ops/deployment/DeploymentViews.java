@@ -100,7 +100,7 @@ public record DeploymentViews(Supplier<Member> node, VmService vms) {
             RolloutEntry rollout = picture.find(Kind.ROLLOUTS, name).orElse(null);
             List<Version> history = new ArrayList<>();
             Revision.all(picture, name).forEach((number, file) -> {
-                boolean unfinished = rollout != null && rollout.active() && rollout.revision() == number;
+                boolean unfinished = rollout != null && rollout.unfinished() && rollout.revision() == number;
                 history.add(new Version(
                         number,
                         file.made(),

@@ -14,6 +14,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
@@ -29,15 +30,16 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
     static DeployOptions options(
             DeploymentSpec spec, Resolved wanted, Revision revision, String plan, Set<String> scaled) {
         return new DeployOptions(
-                revision.prune(),
-                revision.freshDisks(),
+                revision.prune() && !wanted.partial(),
+                wanted.partial() ? Set.of() : revision.freshDisks(),
                 false,
                 spec.update(),
                 revision,
                 plan,
                 scaled,
                 wanted.resizes(),
-                wanted.verdicts().live());
+                wanted.verdicts().live(),
+                wanted.partial());
     }
 
     CompletionStage<Resolved> withLiveChanges(
@@ -48,7 +50,8 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                         spec.name(),
                         wanted.vms(),
                         options(spec, wanted, revision, null, scaled))
-                .thenApply(verdicts -> new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts));
+                .thenApply(verdicts ->
+                        new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts, wanted.partial()));
     }
 
     static Plan describe(Resolved wanted, String deployment, List<VmChange> changes) {
@@ -83,7 +86,7 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                             String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
                             String here = picture.hostName(member.identity().hostId());
                             List<VmEntry> entries = spec.vms().stream()
-                                    .map(vm -> CpuBaseline.over(vm, picture))
+                                    .map(vm -> SecretReferences.resolved(CpuBaseline.over(vm, picture), picture))
                                     .map(vm -> VmEntry.of(
                                             vm,
                                             moment == null ? ResolvedSpec.of(vm, picture, disks) : moment.begin(vm),
@@ -98,6 +101,16 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                             for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
                                 CopyNetworks.requireListed(
                                         spec.vms().get(i), entries.get(i).spec());
+                            }
+                            // An older leader would drop these settings.
+                            entries.stream()
+                                    .flatMap(vm -> HostEntry.levelsFor(vm.spec()).stream())
+                                    .distinct()
+                                    .forEach(picture::requireLevel);
+                            if (entries.stream()
+                                    .anyMatch(vm -> vm.ruled().startup() != null
+                                            || vm.ruled().freshDisk() != null)) {
+                                picture.requireLevel(HostEntry.APPLICATION_LEVEL);
                             }
                             List<DiskResize> resizes =
                                     deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);

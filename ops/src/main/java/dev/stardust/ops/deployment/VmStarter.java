@@ -13,9 +13,12 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
@@ -26,6 +29,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -90,55 +94,92 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
                                     .map(entry -> source == null ? entry : source.inheritedBy(entry, vm::has))
                                     .toList());
                 })
-                .thenCompose(wanted -> submit("", wanted, DeployOptions.CAREFUL, job));
+                .thenCompose(wanted -> submit("", wanted, DeployOptions.CAREFUL, job::partial));
     }
 
     /** Starts or recreates individual VMs without deploying a file. */
     public CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
         if (!options.back() || !picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
-            return submit("", new Resolved(picture, wanted), options, job);
+            return submit("", new Resolved(picture, wanted), options, job::partial);
         }
         return CompletableFuture.supplyAsync(
                         () -> wanted.stream()
                                 .map(resolver.disks()::atCurrentSize)
                                 .toList(),
                         node.get().blocking())
-                .thenCompose(sized -> submit("", new Resolved(picture, sized), options, job));
+                .thenCompose(sized -> submit("", new Resolved(picture, sized), options, job::partial));
     }
 
-    CompletionStage<Plan> submit(String deployment, Resolved wanted, DeployOptions options, Job job) {
-        Leader leader = node.get().leader();
+    CompletionStage<Plan> submit(String deployment, Resolved wanted, DeployOptions options, Consumer<Plan> listener) {
+        for (VmEntry vm : options.back() ? List.<VmEntry>of() : wanted.vms()) {
+            SecretReferences.firstMissing(wanted.picture(), vm.spec()).ifPresent(use -> {
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "VM " + vm.spec().name() + " needs the secret " + use.key()
+                                + ", but the cluster does not have that version: remove the version from the file, or deploy the Compose file again");
+            });
+        }
         List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
         return RestoredVms.removeReplaced(node.get(), wanted.picture(), standalone)
-                .thenCompose(removed -> leader.deploy(deployment, wanted.vms(), options))
-                .thenCompose(decision -> {
-                    Plan accepted = SpecResolver.describe(
-                            wanted, deployment, decision.decided().changes());
-                    job.partial(accepted);
-                    AtomicReference<List<String>> news = new AtomicReference<>();
-                    return leader.follow(
-                                    decision,
-                                    progress -> {
-                                        news.set(
-                                                progress.message().isEmpty()
-                                                        ? null
-                                                        : progress.message()
-                                                                .lines()
-                                                                .toList());
-                                        job.partial(new Plan(
-                                                deployment,
-                                                accepted.changes(),
-                                                progress.done(),
-                                                progress.total(),
-                                                null,
-                                                null,
-                                                news.get()));
-                                    },
-                                    () -> isStored(
-                                            deployment, decision.decided().id()))
-                            .thenCompose(done -> vms.list())
-                            .thenApply(all -> withVms(accepted, all, news.get()));
-                });
+                .thenCompose(removed -> node.get().leader().deploy(deployment, wanted.vms(), options))
+                .thenCompose(decision -> follow(
+                        SpecResolver.describe(
+                                wanted, deployment, decision.decided().changes()),
+                        decision,
+                        listener));
+    }
+
+    /** Promotes a held update, or rolls it back. */
+    CompletionStage<Plan> release(String deployment, boolean back, Consumer<Plan> listener) {
+        return node.get()
+                .leader()
+                .decide("continuing the update of " + deployment, replyTo -> new Promote(deployment, back, replyTo))
+                .thenCompose(decision -> follow(new Plan(deployment, List.of(), null, null, null), decision, listener));
+    }
+
+    private CompletionStage<Plan> follow(Plan accepted, Leader.Decision decision, Consumer<Plan> listener) {
+        String deployment = accepted.deployment();
+        listener.accept(accepted);
+        AtomicReference<List<String>> news = new AtomicReference<>();
+        return node.get()
+                .leader()
+                .follow(
+                        decision,
+                        progress -> {
+                            news.set(
+                                    progress.message().isEmpty()
+                                            ? null
+                                            : progress.message().lines().toList());
+                            listener.accept(new Plan(
+                                    deployment,
+                                    accepted.changes(),
+                                    progress.done(),
+                                    progress.total(),
+                                    null,
+                                    null,
+                                    news.get()));
+                        },
+                        () -> isStored(deployment, decision.decided().id()))
+                .thenCompose(done -> vms.list())
+                .thenApply(all -> withVms(accepted, all, withHold(deployment, news.get())));
+    }
+
+    private List<String> withHold(String deployment, List<String> news) {
+        boolean held = node.get()
+                .catalog()
+                .now()
+                .find(Kind.ROLLOUTS, deployment)
+                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
+                .isPresent();
+        return !held
+                ? news
+                : Stream.concat(
+                                Stream.ofNullable(news).flatMap(List::stream),
+                                Stream.of(
+                                        "the update is held after its canaries: continue with 'stardust deployment promote "
+                                                + deployment + "', or undo it with 'stardust deployment rollback "
+                                                + deployment + "'"))
+                        .toList();
     }
 
     private boolean isStored(String deployment, String id) {
@@ -158,7 +199,11 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
                 accepted.changes(),
                 null,
                 null,
-                Stream.of(all).filter(vm -> names.contains(vm.name())).toList(),
+                Stream.of(all)
+                        .filter(vm -> names.isEmpty()
+                                ? vm.deployment().equals(accepted.deployment())
+                                : names.contains(vm.name()))
+                        .toList(),
                 null,
                 news);
     }

@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
+import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Tiers;
@@ -47,6 +48,12 @@ public final class RequestDescriptions {
             Map.entry(Deployments.APPLY, "deploy plan %s"),
             Map.entry(Deployments.SCALE, "scale deployment %s"),
             Map.entry(Deployments.ROLL_BACK, "roll deployment %s back"),
+            Map.entry(Deployments.PROMOTE, "promote the held update of deployment %s"),
+            Map.entry(Deployments.STOP, "stop deployment %s"),
+            Map.entry(Deployments.START, "start deployment %s"),
+            Map.entry(Secrets.SET, "set secret %s"),
+            Map.entry(Secrets.REMOVE, "remove secret %s"),
+            Map.entry(Encryption.IMPORT, "import the cluster key"),
             Map.entry(Deployments.QUOTA, "set or show the quota of deployment %s"),
             Map.entry(Deployments.REMOVE, "remove deployment %s"),
             Map.entry(Distribution.DESCRIBE, "publish image %s"),

@@ -33,12 +33,14 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -182,16 +184,21 @@ public record ImageCommitter(Settings settings, Supplier<Member> node, JobTracke
 
     /** Keeps the settings that an image can have, which excludes secrets. */
     private static Workload defaults(Workload vm, Workload image) {
+        List<String> placeholders =
+                vm.secretUses().stream().map(SecretUse::placeholder).toList();
+        List<String> command = Collections.disjoint(vm.command(), placeholders) ? vm.command() : image.command();
+        Map<String, String> variables = new LinkedHashMap<>(vm.variables());
+        variables.values().removeAll(placeholders);
         boolean sameEntrypoint = image.entrypoint() != null
                 && Collections.indexOfSubList(
-                                vm.command(),
+                                command,
                                 image.command().stream()
                                         .limit(image.entrypoint())
                                         .toList())
                         == 0;
         return Workload.builder()
-                .command(vm.command())
-                .variables(vm.variables())
+                .command(command)
+                .variables(variables)
                 .folder(vm.folder())
                 .user(vm.user())
                 .entrypoint(sameEntrypoint ? image.entrypoint() : null)

@@ -31,6 +31,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.container.host.ContainerSupport;
+import dev.stardust.vm.guest.SecretStore;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.worker.HostMemory;
@@ -332,6 +333,11 @@ public final class Member implements AutoCloseable {
 
     public RaftRegistry registry() {
         return registry;
+    }
+
+    /** Internal: not part of the supported API. */
+    public SecretStore secrets() {
+        return new SecretStore(catalog(), keys, chunks().tier());
     }
 
     /** Returns the key store, which wraps keys with the cluster key. */

@@ -11,6 +11,7 @@ import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Move;
 import dev.stardust.scheduler.actor.MoveOffline;
+import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.scheduler.actor.Scheduler;
@@ -79,6 +80,7 @@ final class NodeWireTypes {
                 .register("scheduler.deploy", 1, SchedulerV1.Deploy.class)
                 .register("scheduler.deployed", 1, SchedulerV1.Deployed.class)
                 .register("scheduler.deploy", 2, Deploy.class)
+                .register("scheduler.promote", 1, Promote.class)
                 .register("scheduler.move", 1, Move.class)
                 .register("scheduler.resize", 1, Resize.class)
                 .register("scheduler.remove", 1, Remove.class)

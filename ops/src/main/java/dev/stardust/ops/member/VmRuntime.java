@@ -117,6 +117,7 @@ final class VmRuntime {
         SavedBoots boots = new SavedBoots(catalog, settings.fastBoot());
         guests = components.add(new GuestWork(data, boots));
         guests.relayDiskRequests(workers);
+        guests.useSecrets(member.secrets());
         running = new HashSet<>(workers.vms());
         running.addAll(WorkerMove.interrupted(data));
         HostNetwork network = components.add(network(member.address()));

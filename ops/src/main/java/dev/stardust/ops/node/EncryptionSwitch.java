@@ -75,6 +75,7 @@ final class EncryptionSwitch {
                 .on(
                         Encryption.EXPORTED,
                         call -> jobs.run(() -> confirmExport(call.body().name())))
+                .on(Encryption.IMPORT, call -> jobs.run(() -> adopt(call.body().recoveryKey())))
                 .on(Encryption.ROTATE, call -> jobs.run(() -> askAll(Encryption.ROTATE_HOST, this::rotateHost)))
                 .on(Encryption.HOST, call -> jobs.run(this::hostStatus))
                 .on(Encryption.SWITCH_HOST, call -> jobs.run(this::switchHost))
@@ -94,11 +95,7 @@ final class EncryptionSwitch {
         picture.requireLevel(HostEntry.STORAGE_LEVEL);
         requireNoProblem("cannot encrypt the cluster", status(), host -> !isOn(host));
         if (recoveryKey != null) {
-            confirmExport(FileWork.done(() -> {
-                byte[] key = recoveryKey.getBytes(StandardCharsets.US_ASCII);
-                session.member().keyStore().adopt(key);
-                return HostKeys.idOf(key);
-            }));
+            adopt(recoveryKey);
         }
         if (!KeyEntries.isExported(session.state())) {
             throw new ClusterException(
@@ -216,6 +213,14 @@ final class EncryptionSwitch {
         }
         return new Encryption.SealedKey(
                 FileWork.done(() -> KeyEnvelope.sealKey(member.keyStore().export(), String.valueOf(offer))));
+    }
+
+    private Named adopt(String recoveryKey) {
+        return confirmExport(FileWork.done(() -> {
+            byte[] key = String.valueOf(recoveryKey).getBytes(StandardCharsets.US_ASCII);
+            session.member().keyStore().adopt(key);
+            return HostKeys.idOf(key);
+        }));
     }
 
     private Named confirmExport(String id) {

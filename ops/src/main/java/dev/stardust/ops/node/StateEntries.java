@@ -83,7 +83,7 @@ record StateEntries(Map<String, String> values, long revision) {
     }
 
     /**
-     * Adds the hosts, deployments, VMs, volumes, persistent memory and key store entries of a newer state. Replica and
+     * Adds the hosts, deployments, VMs, volumes, persistent memory, secrets and key store entries of a newer state. Replica and
      * migration entries come only from the newer state, and drains and shutdowns are dropped, because old ones would undo later
      * changes.
      */
@@ -97,6 +97,8 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.VOLUMES,
                 Kind.REPLICAS,
                 Kind.MEMORIES,
+                Kind.SECRETS,
+                Kind.SECRET_VERSIONS,
                 Kind.IMAGE_LOADS,
                 Kind.NETWORKS,
                 Kind.ADDRESSES,

@@ -53,7 +53,25 @@ public final class Deployments {
                     "/deployments/{deployment}/rollback",
                     Rollback.class,
                     Plan.class,
-                    "Roll a deployment back to an earlier revision. VMs that are not in that revision are stopped.")
+                    "Roll a deployment back to an earlier revision. VMs that are not in that revision are stopped. Without a revision, a held update is rolled back.")
+            .asJob();
+    public static final Operation<Void, Plan> PROMOTE = Operation.post(
+                    "/deployments/{deployment}/promote",
+                    Void.class,
+                    Plan.class,
+                    "Continue an update that is held after its canaries.")
+            .asJob();
+    public static final Operation<Void, Plan> STOP = Operation.post(
+                    "/deployments/{deployment}/stop",
+                    Void.class,
+                    Plan.class,
+                    "Shut down all VMs of a deployment, dependents first.")
+            .asJob();
+    public static final Operation<Void, Plan> START = Operation.post(
+                    "/deployments/{deployment}/start",
+                    Void.class,
+                    Plan.class,
+                    "Start all VMs of a deployment in the order of their dependencies, and run its jobs.")
             .asJob();
     public static final Operation<Limits, Limits> QUOTA = Operation.post(
             "/deployments/{deployment}/quota",
@@ -115,7 +133,7 @@ public final class Deployments {
      * @param revision the current revision; 0 if no file is stored
      * @param wanted the desired number of VMs after scaling; {@code vms} counts all existing VMs
      * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
-     * @param status {@code updating}, {@code rolling back} or {@code halted}; missing if no deploy is unfinished
+     * @param status {@code updating}, {@code rolling back}, {@code halted} or {@code held}; missing if no deploy is unfinished
      */
     public record Summary(
             String name,
@@ -125,7 +143,7 @@ public final class Deployments {
             int revision,
             Integer wanted,
             Integer upToDate,
-            @OneOf({"updating", "rolling back", "halted"}) String status) {
+            @OneOf({"updating", "rolling back", "halted", "held"}) String status) {
         /** A summary that does not compare revisions. */
         public Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
             this(name, vms, running, memoryMib, revision, wanted, null, null);

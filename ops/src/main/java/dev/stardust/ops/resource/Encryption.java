@@ -31,6 +31,12 @@ public final class Encryption {
                     "Confirm that the recovery key with this id has been saved.")
             .withoutAudit()
             .withoutGcHold();
+    public static final Operation<Encrypt, Named> IMPORT = Operation.post(
+                    "/cluster/key/import",
+                    Encrypt.class,
+                    Named.class,
+                    "Make a recovery key the key of a cluster that has none, and return its id.")
+            .withoutGcHold();
     public static final Operation<Void, ClusterProgress> ROTATE = Operation.post(
                     "/cluster/key/rotate",
                     Void.class,

@@ -7,7 +7,8 @@ import java.util.Map;
  * The settings of a VM beyond {@link Vms.Made}, named as in a deployment file where that name is free. A setting that
  * has its default is missing. Internal: not part of the supported API.
  *
- * @param secrets the host file of each secret, not its content
+ * @param secrets the host file or the cluster's secret for each file in /run/secrets, not its content
+ * @param files the secret that is mounted at each path
  * @param readOnly whether the root file system is read-only
  * @param optionalDevices the setting of each optional device, such as {@code rng}
  * @param durability that of the VM's own disks
@@ -19,6 +20,7 @@ public record VmSettings(
         String workdir,
         String user,
         Map<String, String> secrets,
+        Map<String, String> files,
         HealthCheck healthCheck,
         String hostname,
         Map<String, String> hosts,
@@ -43,9 +45,13 @@ public record VmSettings(
         @OneOf({"snapshot", "host"}) String restartFrom,
         Integer idleTimeoutS,
         Gc gc,
-        Schedule snapshots) {
+        Schedule snapshots,
+        Map<String, String> dependsOn,
+        Boolean job,
+        Boolean freshDisk) {
     /** A command that tests the guest's workload. */
-    public record HealthCheck(List<String> command, int intervalS, int timeoutS, int retries) {}
+    public record HealthCheck(
+            List<String> command, int intervalS, int timeoutS, int retries, Integer startPeriodS, Boolean restart) {}
 
     /** A module of a Multiboot kernel. */
     public record BootModule(String path, String args) {}

@@ -40,6 +40,9 @@ record DeploymentRoutes(
                         Deployments.ROLL_BACK,
                         call -> changes.rollBack(
                                 call.word("deployment"), call.body().revision(), call.job()))
+                .on(Deployments.PROMOTE, call -> changes.promote(call.word("deployment"), call.job()))
+                .on(Deployments.STOP, call -> changes.stop(call.word("deployment"), RequestAudit.caller(call)))
+                .on(Deployments.START, call -> changes.start(call.word("deployment"), call.job()))
                 .on(Deployments.QUOTA, call -> changes.setQuota(call.word("deployment"), call.body()))
                 .on(Deployments.REMOVE, call -> changes.remove(call.word("deployment"), call.is("force")));
     }

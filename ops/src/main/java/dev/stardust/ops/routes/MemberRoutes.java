@@ -48,6 +48,8 @@ import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.secret.SecretRolls;
+import dev.stardust.ops.secret.SecretService;
 import dev.stardust.ops.snapshot.SnapshotDiff;
 import dev.stardust.ops.snapshot.SnapshotService;
 import dev.stardust.ops.snapshot.VmCloner;
@@ -129,6 +131,7 @@ public final class MemberRoutes {
         BundleReader bundles = new BundleReader(settings, node, jobs, web);
         new DeploymentRoutes(deployments, views, new DeploymentChanges(node, vms, deployments, views), starter)
                 .addTo(routes);
+        new SecretRoutes(new SecretService(node, uploads, new SecretRolls(node, vms, deployments))).addTo(routes);
         new SnapshotRoutes(
                         new SnapshotService(node, vms),
                         new VmRestorer(node, starter, vms),

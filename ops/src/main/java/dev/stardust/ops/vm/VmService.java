@@ -132,11 +132,25 @@ public record VmService(Supplier<Member> node) {
                 .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(caller)));
     }
 
+    /** Stops a VM after its command and its guest have had their time to exit. */
+    public CompletionStage<Named> shutDown(String vm, String caller) {
+        return stopVm(vm, HostActor.Verb.END, null, caller);
+    }
+
     private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {
+        Duration timeout = ACT_TIMEOUT.plusSeconds(
+                verb != HostActor.Verb.END
+                        ? 0
+                        : node.get()
+                                .catalog()
+                                .now()
+                                .find(Kind.VMS, vm)
+                                .map(entry -> entry.spec().patienceS())
+                                .orElse(0));
         String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
         return node.get()
                 .<VmReply>askHostOf(
-                        vm, ACT_TIMEOUT, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
+                        vm, timeout, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Named(vm);

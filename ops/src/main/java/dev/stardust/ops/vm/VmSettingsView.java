@@ -10,8 +10,10 @@ import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Workload;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -29,11 +31,25 @@ final class VmSettingsView {
         Workload workload = Objects.requireNonNullElse(spec.workload(), Workload.OF_IMAGE);
         GuestSetup guest = workload.guest();
         Rules rules = vm.ruled();
+        Map<String, String> secrets = new LinkedHashMap<>(workload.secrets());
+        Map<String, String> files = new LinkedHashMap<>();
+        for (SecretUse use : workload.secretUses()) {
+            if (use.name() != null) {
+                secrets.put(use.name(), use.key());
+            } else if (use.file() != null) {
+                files.put(use.file().path(), use.key());
+            }
+        }
+        Map<String, String> dependsOn = new LinkedHashMap<>();
+        if (rules.startup() != null) {
+            rules.startup().dependsOn().forEach((entry, condition) -> dependsOn.put(entry, condition.label()));
+        }
         return new VmSettings(
                 unless(Map.of(), workload.variables()),
                 workload.folder(),
                 workload.user(),
-                unless(Map.of(), workload.secrets()),
+                unless(Map.of(), secrets),
+                unless(Map.of(), files),
                 healthCheck(workload.health()),
                 guest.hostname(),
                 guest.hosts(),
@@ -58,7 +74,10 @@ final class VmSettingsView {
                 label(unless(Rules.Origin.IMAGE, rules.from())),
                 rules.idleTimeoutS(),
                 gc(rules.gc()),
-                schedule(vm.snapshots()));
+                schedule(vm.snapshots()),
+                unless(Map.of(), dependsOn),
+                unless(false, rules.has(Startup.Role.JOB)),
+                rules.freshDisk());
     }
 
     /** Returns null for a default, which the API omits. */
@@ -73,7 +92,13 @@ final class VmSettingsView {
     private static VmSettings.HealthCheck healthCheck(HealthCheck check) {
         return check == null
                 ? null
-                : new VmSettings.HealthCheck(check.command(), check.intervalS(), check.timeoutS(), check.retries());
+                : new VmSettings.HealthCheck(
+                        check.command(),
+                        check.intervalS(),
+                        check.timeoutS(),
+                        check.retries(),
+                        check.startPeriodS(),
+                        check.restart());
     }
 
     private static List<VmSettings.BootModule> modules(ResolvedSpec spec) {

@@ -20,6 +20,7 @@ import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
+import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Stats;
@@ -57,6 +58,7 @@ class RequestPolicyTest {
                 GuestGc.class,
                 Memories.class,
                 Networks.class,
+                Secrets.class,
                 Nodes.class,
                 SecureBoot.class,
                 Snapshots.class,

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.Update;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.TreeSet;
  *     otherwise empty
  * @param resizes the disks whose size differs from the file's
  * @param live the VMs whose hosts can apply the change without a restart
+ * @param partial whether the request lists only some VMs of the file, whose images stay as they are
  */
 public record DeployOptions(
         boolean prune,
@@ -29,9 +31,24 @@ public record DeployOptions(
         String plan,
         Set<String> scaled,
         List<DiskResize> resizes,
-        Set<String> live) {
+        Set<String> live,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean partial) {
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
+
+    /** Options for all VMs of a file. */
+    public DeployOptions(
+            boolean prune,
+            Set<String> freshDisks,
+            boolean back,
+            Update update,
+            Revision revision,
+            String plan,
+            Set<String> scaled,
+            List<DiskResize> resizes,
+            Set<String> live) {
+        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, false);
+    }
 
     /** Options that restart every changed VM. */
     public DeployOptions(

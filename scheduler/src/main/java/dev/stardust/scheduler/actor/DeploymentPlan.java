@@ -31,6 +31,7 @@ import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.nio.charset.StandardCharsets;
@@ -86,6 +87,10 @@ public final class DeploymentPlan {
         /** The spec without the id of a new VM, which differs each time that the VM is planned. */
         private ResolvedSpec repeatableSpec() {
             return before == null ? entry.spec().withId(null) : entry.spec();
+        }
+
+        boolean has(Startup.Role role) {
+            return entry.ruled().has(role);
         }
 
         boolean rewrites() {
@@ -146,10 +151,11 @@ public final class DeploymentPlan {
     public static DeploymentPlan of(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
         DeploymentPlan plan = new DeploymentPlan(picture, deployment, wanted, options);
         plan.requireKnown(options.freshDisks());
-        List<Step> unplaced = plan.volumes.vms().stream()
-                .map(plan::identified)
-                .map(plan.vms::of)
-                .toList();
+        if (!options.back()) {
+            ApplicationPlan.requirePossible(picture, deployment, wanted);
+        }
+        List<Step> unplaced = new ArrayList<>(plan.stepsOf(plan.volumes.vms()));
+        unplaced.addAll(plan.stepsOf(ApplicationPlan.surge(options.update(), unplaced, plan.volumes.vms())));
         ContainerRules.requireAdmissible(
                 picture, unplaced.stream().map(step -> step.entry().spec()).toList());
         plan.place(unplaced);
@@ -186,6 +192,10 @@ public final class DeploymentPlan {
                             + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
         }
         return plan;
+    }
+
+    private List<Step> stepsOf(List<VmEntry> wanted) {
+        return wanted.stream().map(this::identified).map(vms::of).toList();
     }
 
     /** Returns the VMs' entries and placements once the deploy has finished. */
@@ -350,11 +360,17 @@ public final class DeploymentPlan {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
         for (String name :
                 deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
-            VmChange.Kind kind = options.prune() && options.reaches(name) ? VmChange.Kind.STOP : VmChange.Kind.GONE;
             Placement place = picture.placements().get(name);
             if (place != null && !there.contains(name)) {
                 VmEntry entry = picture.vms().get(name);
-                steps.add(new Step(VmChange.of(name, place.host(), kind), entry, entry, place));
+                // A halted update leaves its extra replicas behind.
+                boolean stops = (options.prune() && options.reaches(name))
+                        || entry.ruled().has(Startup.Role.SURGE);
+                steps.add(new Step(
+                        VmChange.of(name, place.host(), stops ? VmChange.Kind.STOP : VmChange.Kind.GONE),
+                        entry,
+                        entry,
+                        place));
             }
         }
     }
@@ -373,7 +389,7 @@ public final class DeploymentPlan {
      */
     private boolean addsRevision() {
         Revision file = options.revision();
-        if (file == null) {
+        if (file == null || options.partial()) {
             return false;
         }
         Revision last = Revision.all(picture, deployment).get(previous);
@@ -414,21 +430,19 @@ public final class DeploymentPlan {
     /** Returns the work that follows this plan's transaction, which clients follow by {@code id}. */
     Rollout rollout(String id) {
         boolean stored = options.revision() != null && picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL);
-        return new Rollout(
-                deployment,
-                new RolloutEntry(
-                        id,
-                        RolloutEntry.State.UPDATING,
-                        options.update(),
-                        stored ? CompressedVmList.of(changes()) : null,
-                        previous,
-                        revision,
-                        picture.find(Kind.DEPLOYMENTS, deployment).orElse(null),
-                        options.revision() == null ? "" : options.revision().note(),
-                        null),
-                steps,
-                stored,
-                picture);
+        RolloutEntry entry = new RolloutEntry(
+                id,
+                RolloutEntry.State.UPDATING,
+                options.update(),
+                stored ? CompressedVmList.of(changes()) : null,
+                previous,
+                revision,
+                picture.find(Kind.DEPLOYMENTS, deployment).orElse(null),
+                options.revision() == null ? "" : options.revision().note(),
+                null);
+        boolean ordered = !options.back()
+                && volumes.vms().stream().anyMatch(vm -> vm.ruled().startup() != null);
+        return new Rollout(deployment, ordered ? entry.inOrder() : entry, steps, stored, picture);
     }
 
     /**
@@ -493,7 +507,7 @@ public final class DeploymentPlan {
 
     private List<Op> deploymentOps() {
         List<Op> ops = new ArrayList<>();
-        if (!deployment.isEmpty()) {
+        if (!deployment.isEmpty() && !options.partial()) {
             // A restore of one VM comes without the deployment's file.
             Integer limit = options.revision() == null
                     ? DeploymentEntry.of(picture, deployment)

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -9,14 +10,15 @@ import java.util.Deque;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * The state machine that orders the steps of a deploy. New VMs start first, in parallel. If one fails, all new VMs are
  * removed and the existing VMs stay untouched. The existing VMs are changed next: all at once, or a few at a time in a
- * rolling {@link Update}, which can roll back if a VM fails.
+ * rolling {@link Update}, which can roll back if a VM fails. With dependencies, each stage of the {@link DeployOrder} is
+ * started and changed in this way before the next.
  */
 final class DeploymentSteps {
     /** A failed VM. The text starts with its name. */
@@ -43,7 +45,9 @@ final class DeploymentSteps {
         /** Shut a VM down gracefully. */
         STOP,
         /** Roll a VM back to its previous spec. */
-        BACK
+        BACK,
+        /** Shut an extra replica down, and remove it. */
+        RETIRE
     }
 
     /** A request to a host about one VM. */
@@ -55,6 +59,7 @@ final class DeploymentSteps {
         CHANGING,
         /** VMs that are no longer in the file are stopped once the others are healthy. */
         STOPPING,
+        RETIRING,
         GOING_BACK,
         /** The new VMs are being removed from the cluster state. */
         UNDOING,
@@ -68,7 +73,10 @@ final class DeploymentSteps {
     private final Set<DeploymentPlan.Step> changed = new LinkedHashSet<>();
     private final List<String> notRolledBack = new ArrayList<>();
     private final Deque<String> progressLines = new ArrayDeque<>();
+    private final Set<DeploymentPlan.Step> started = new HashSet<>();
     private final Update update;
+    private final boolean ordered;
+    private final DeployOrder order;
     private final int total;
 
     /** The total in progress lines. Unchanged VMs get no line, so they are not counted. */
@@ -80,6 +88,12 @@ final class DeploymentSteps {
     private int healthy;
     private boolean rolledBack;
     private boolean hasHalted;
+    private boolean isHeld;
+    private boolean jobFailed;
+    private boolean mustRollBack;
+
+    /** The index in the stages or, while stopping, in the stops. */
+    private int stage;
 
     DeploymentSteps(List<DeploymentPlan.Step> steps) {
         this(steps, null);
@@ -87,20 +101,43 @@ final class DeploymentSteps {
 
     /** @param update the rolling update settings; null to change all VMs at once */
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
+        this(steps, update, false);
+    }
+
+    /** @param ordered whether the VMs follow their dependencies */
+    DeploymentSteps(List<DeploymentPlan.Step> steps, Update update, boolean ordered) {
         this.steps = List.copyOf(steps);
         this.update = update;
+        this.ordered = ordered;
+        order = new DeployOrder(steps, update, ordered);
         total = (int) steps.stream()
                 .filter(step -> step.change().kind() != VmChange.Kind.GONE)
                 .count();
-        expectedHealthy = steps.stream()
-                .map(step -> step.change().kind())
-                .filter(kind -> kind == VmChange.Kind.NEW || kind == VmChange.Kind.RESTART)
-                .count();
+        expectedHealthy = steps.stream().filter(this::isReported).count();
+    }
+
+    private boolean isReported(DeploymentPlan.Step step) {
+        VmChange.Kind kind = step.change().kind();
+        return kind == VmChange.Kind.NEW
+                || kind == VmChange.Kind.RESTART
+                || (kind == VmChange.Kind.SAME && isJob(step));
+    }
+
+    private boolean isJob(DeploymentPlan.Step step) {
+        return ordered && step.has(Startup.Role.JOB);
+    }
+
+    private boolean isStepwise() {
+        return update != null || ordered;
+    }
+
+    DeployOrder order() {
+        return order;
     }
 
     /** Returns the first requests. */
     List<HostRequest> begin() {
-        return order(Map.of(VmChange.Kind.NEW, Verb.START));
+        return enter(Phase.STARTING);
     }
 
     /**
@@ -115,7 +152,7 @@ final class DeploymentSteps {
         }
         if (failure == null) {
             // New VMs were healthy before the first existing one was changed.
-            if (changed.isEmpty()) {
+            if (changed.isEmpty() || ordered) {
                 return begin();
             }
             done = healthy = (int) steps.stream()
@@ -124,6 +161,7 @@ final class DeploymentSteps {
             return next();
         }
         failures.add(new Failure(ErrorCode.REFUSED, failure));
+        mustRollBack = true;
         phase = changed.isEmpty() ? Phase.STARTING : Phase.CHANGING;
         return next();
     }
@@ -138,72 +176,106 @@ final class DeploymentSteps {
         }
         if (phase != Phase.REMOVING && !reply.ok()) {
             failures.add(new Failure(reply.code(), reply.vm() + ": " + reply.message()));
+            jobFailed |= isJob(order.step());
             waiting.clear();
-        } else if (phase != Phase.REMOVING && phase != Phase.GOING_BACK) {
+        } else if (phase != Phase.REMOVING && phase != Phase.GOING_BACK && phase != Phase.RETIRING) {
             done++;
         }
         note(order, reply);
         return pending.isEmpty() && waiting.isEmpty() ? next() : release();
     }
 
+    /** Moves on to the next phase that has work. */
     private List<HostRequest> next() {
-        boolean halted = update != null && !failures.isEmpty();
-        phase = switch (phase) {
-            case STARTING -> failures.isEmpty() ? Phase.CHANGING : Phase.REMOVING;
-            case CHANGING -> !halted ? Phase.STOPPING : update.rollback() ? Phase.GOING_BACK : Phase.ENDED;
+        return enter(following());
+    }
+
+    private Phase following() {
+        return switch (phase) {
+            case STARTING -> failures.isEmpty() ? Phase.CHANGING : afterFailure();
+            case CHANGING -> isStepwise() && !failures.isEmpty() ? afterFailure() : afterStage();
+            case STOPPING -> ++stage < order.stops().size() ? Phase.STOPPING : Phase.RETIRING;
             case GOING_BACK -> Phase.REMOVING;
             case REMOVING -> Phase.UNDOING;
-            case STOPPING, UNDOING, ENDED -> Phase.ENDED;
+            case RETIRING, UNDOING, ENDED -> Phase.ENDED;
         };
-        rolledBack |= phase == Phase.GOING_BACK;
-        if (halted && phase == Phase.ENDED && !update.rollback()) {
-            hasHalted = true;
-            outcome = "\nthe update is halted: the VMs that it has not reached are unchanged";
+    }
+
+    private Phase afterStage() {
+        if (++stage < order.stages().size()) {
+            return Phase.STARTING;
         }
+        stage = 0;
+        isHeld = order.holds();
+        return isHeld ? Phase.ENDED : stopsLast() ? Phase.STOPPING : Phase.RETIRING;
+    }
+
+    private boolean stopsLast() {
+        return order.stops().size() > (isStepwise() ? 0 : 1);
+    }
+
+    private Phase afterFailure() {
+        boolean onlyNew = phase == Phase.STARTING && stage == 0;
+        hasHalted = !mustRollBack && (jobFailed || (update == null ? ordered : !update.rollback() && !onlyNew));
+        if (hasHalted) {
+            outcome = "\nthe " + (update == null ? "deploy" : "update")
+                    + " is halted: the VMs that it has not reached are unchanged";
+            return Phase.ENDED;
+        }
+        rolledBack = phase == Phase.CHANGING || !changed.isEmpty();
+        return rolledBack ? Phase.GOING_BACK : Phase.REMOVING;
+    }
+
+    /** A loop, because a deploy can have thousands of stages without work. */
+    private List<HostRequest> enter(Phase first) {
+        for (phase = first; phase != Phase.UNDOING && phase != Phase.ENDED; phase = following()) {
+            requests().forEach(waiting::add);
+            if (!waiting.isEmpty()) {
+                return release();
+            }
+        }
+        return List.of();
+    }
+
+    private Stream<HostRequest> requests() {
         return switch (phase) {
-            case REMOVING -> order(Map.of(VmChange.Kind.NEW, Verb.REMOVE));
+            case STARTING -> requests(order.stages().get(stage), Verb.START, VmChange.Kind.NEW);
             case CHANGING ->
-                order(
-                        update == null
-                                ? Map.of(
-                                        VmChange.Kind.SAME,
-                                        Verb.RUN_AS,
-                                        VmChange.Kind.RESTART,
-                                        Verb.RUN_AS,
-                                        VmChange.Kind.STOP,
-                                        Verb.STOP)
-                                : Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS));
-            case STOPPING -> order(update == null ? Map.of() : Map.of(VmChange.Kind.STOP, Verb.STOP));
-            case GOING_BACK ->
-                order(changed.stream()
-                        .map(step -> new HostRequest(Verb.BACK, step))
-                        .toList());
-            case STARTING, UNDOING, ENDED -> List.of();
+                Stream.concat(
+                        requests(order.stages().get(stage), Verb.RUN_AS, VmChange.Kind.SAME, VmChange.Kind.RESTART),
+                        requests(isStepwise() || stopsLast() ? List.of() : steps, Verb.STOP, VmChange.Kind.STOP));
+            case STOPPING -> requests(order.stops().get(stage), Verb.STOP, VmChange.Kind.STOP);
+            case RETIRING ->
+                steps.stream()
+                        .filter(step -> step.has(Startup.Role.SURGE)
+                                && (ordered || step.change().kind() == VmChange.Kind.STOP))
+                        .map(step -> new HostRequest(Verb.RETIRE, step));
+            case GOING_BACK -> changed.stream().map(step -> new HostRequest(Verb.BACK, step));
+            case REMOVING -> requests(steps, Verb.REMOVE, VmChange.Kind.NEW);
+            case UNDOING, ENDED -> Stream.empty();
         };
     }
 
-    private List<HostRequest> order(Map<VmChange.Kind, Verb> verbs) {
-        return order(steps.stream()
-                .filter(step -> verbs.containsKey(step.change().kind()))
-                .map(step -> new HostRequest(verbs.get(step.change().kind()), step))
-                .toList());
-    }
-
-    private List<HostRequest> order(List<HostRequest> orders) {
-        waiting.addAll(orders);
-        return orders.isEmpty() ? next() : release();
+    private static Stream<HostRequest> requests(List<DeploymentPlan.Step> steps, Verb verb, VmChange.Kind... kinds) {
+        List<VmChange.Kind> selected = List.of(kinds);
+        return steps.stream()
+                .filter(step -> selected.contains(step.change().kind()))
+                .map(step -> new HostRequest(verb, step));
     }
 
     private List<HostRequest> release() {
-        int most = update != null && phase == Phase.CHANGING ? update.maxUnavailable() : Integer.MAX_VALUE;
         List<HostRequest> orders = new ArrayList<>();
-        while (!waiting.isEmpty() && pending.size() < most) {
-            HostRequest order = waiting.remove();
-            pending.add(order);
-            orders.add(order);
-            note(order);
-            if (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART) {
-                changed.add(order.step());
+        while (!waiting.isEmpty()
+                && (phase != Phase.CHANGING
+                        || pending.size() < order.concurrency(waiting.peek().step()))) {
+            HostRequest request = waiting.remove();
+            pending.add(request);
+            orders.add(request);
+            note(request);
+            if (request.verb() == Verb.START) {
+                started.add(request.step());
+            } else if (request.verb() == Verb.RUN_AS && request.step().change().kind() == VmChange.Kind.RESTART) {
+                changed.add(request.step());
             }
         }
         return orders;
@@ -211,14 +283,16 @@ final class DeploymentSteps {
 
     private void note(HostRequest order) {
         String vm = order.step().vm();
+        boolean job = isJob(order.step());
         switch (order.verb()) {
-            case START -> note("starting " + vm);
+            case START -> note((job ? "running the job " : "starting ") + vm);
+            case RETIRE -> note("removing the extra replica " + vm);
             case REMOVE -> note("removing the new VM " + vm);
             case STOP -> note("stopping " + vm + " if it is running");
             case BACK -> note("rolling back " + vm);
             case RUN_AS -> {
-                if (order.step().change().kind() == VmChange.Kind.RESTART) {
-                    note("updating " + vm);
+                if (isReported(order.step())) {
+                    note((job ? "running the job " : "updating ") + vm);
                 }
             }
         }
@@ -230,15 +304,17 @@ final class DeploymentSteps {
             note(vm + " failed: " + reply.message());
         } else if (order.verb() == Verb.BACK) {
             note(vm + " is rolled back");
-        } else if (order.verb() == Verb.START
-                || (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART)) {
+        } else if ((order.verb() == Verb.START || order.verb() == Verb.RUN_AS) && isReported(order.step())) {
             healthy++;
-            note(vm + " is healthy (" + healthy + " of " + expectedHealthy + ")");
+            boolean checked =
+                    update != null || this.order.awaited(order.step()).equals(Optional.of(Startup.Condition.HEALTHY));
+            note(vm + (isJob(order.step()) ? " has completed" : checked ? " is healthy" : " has started") + " ("
+                    + healthy + " of " + expectedHealthy + ")");
         }
     }
 
     private void note(String line) {
-        if (update != null) {
+        if (isStepwise()) {
             progressLines.add(brief(line));
             if (progressLines.size() > MAX_PROGRESS_LINES) {
                 progressLines.remove();
@@ -251,7 +327,7 @@ final class DeploymentSteps {
         return line.length() > MAX_PROGRESS_LENGTH ? line.substring(0, MAX_PROGRESS_LENGTH) + "..." : line;
     }
 
-    /** Returns the latest progress lines of a rolling update; empty for any other deploy. */
+    /** Returns the latest progress lines of a rolling update or of a deploy with dependencies; otherwise empty. */
     String progressLines() {
         return String.join("\n", progressLines);
     }
@@ -276,6 +352,23 @@ final class DeploymentSteps {
     /** Whether an update has stopped at a failed VM without rolling back. */
     boolean halted() {
         return hasHalted;
+    }
+
+    /** Whether the update has ended after its canaries. */
+    boolean held() {
+        return isHeld;
+    }
+
+    /** Returns the new VMs that a halted deploy has not reached. */
+    List<DeploymentPlan.Step> unstarted() {
+        return steps.stream()
+                .filter(step -> ordered && step.before() == null && !started.contains(step))
+                .toList();
+    }
+
+    /** Whether a rollback that was due from the start has succeeded. */
+    boolean rolledBackAsAsked() {
+        return mustRollBack && ended() && failures.size() == 1 && !outcome.isEmpty();
     }
 
     /** Whether the new VMs must now be removed from the cluster state. */
@@ -329,7 +422,7 @@ final class DeploymentSteps {
         ErrorCode first = failures.get(0).code();
         boolean unnamed = first == null || first == ErrorCode.INTERNAL;
         // An unhealthy guest is not an internal error. A rollback always has the same code, whatever caused it.
-        if (update != null && (unnamed || rolledBack)) {
+        if (isStepwise() && (unnamed || rolledBack)) {
             return ErrorCode.REFUSED;
         }
         return unnamed ? ErrorCode.INTERNAL : first;

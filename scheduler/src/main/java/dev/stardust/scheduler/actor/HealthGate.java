@@ -5,6 +5,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Update;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -18,6 +19,7 @@ final class HealthGate {
 
     private final Update update;
     private final ResolvedSpec spec;
+    private final int deadlineS;
     private final long deadlineMs;
     private final int earlierRestarts;
     private long healthySinceMs = NOT_YET;
@@ -31,7 +33,16 @@ final class HealthGate {
         this.earlierRestarts = earlierRestarts;
         this.update = update;
         this.spec = spec;
-        deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(update.deadlineS());
+        HealthCheck check = spec.workload() == null ? null : spec.workload().health();
+        deadlineS = update.deadlineS() + (check == null ? 0 : check.graceS());
+        deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(deadlineS);
+    }
+
+    /** Returns a gate for a VM with a health check. Its deadline leaves the check enough time to pass or fail. */
+    static HealthGate untilVerdict(ResolvedSpec spec, int bootS, long nowMs, int earlierRestarts) {
+        HealthCheck check = spec.workload() == null ? null : spec.workload().health();
+        int checksS = check == null ? 0 : check.retries() * (check.intervalS() + check.timeoutS());
+        return new HealthGate(new Update(1, 0, bootS + checksS, false, false), spec, nowMs, earlierRestarts);
     }
 
     /**
@@ -52,7 +63,7 @@ final class HealthGate {
         if (healthySinceMs == NOT_YET) {
             return nowMs < deadlineMs
                     ? Optional.empty()
-                    : failed("it did not become healthy within " + update.deadlineS() + " s");
+                    : failed("it did not become healthy within " + deadlineS + " s");
         }
         return nowMs - healthySinceMs < TimeUnit.SECONDS.toMillis(update.healthyS())
                 ? Optional.empty()

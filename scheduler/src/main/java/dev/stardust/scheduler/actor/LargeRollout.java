@@ -101,7 +101,7 @@ final class LargeRollout {
             Picture now, String deployment, RolloutEntry rollout, RolloutEntry.Step stored) {
         Listed listed = listed(stored);
         VmChange change = listed.change();
-        if (change.kind() == VmChange.Kind.RESTART && rollout.update() != null) {
+        if (change.kind() == VmChange.Kind.RESTART && rollout.stepwise()) {
             return Optional.empty();
         }
         String vm = change.vm();
@@ -141,7 +141,7 @@ final class LargeRollout {
                 .map(key -> key.substring(0, key.indexOf('/')))
                 .distinct()
                 .filter(deployment -> picture.find(Kind.ROLLOUTS, deployment)
-                        .filter(RolloutEntry::active)
+                        .filter(RolloutEntry::unfinished)
                         .isEmpty())
                 .findFirst();
     }

@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.RolloutEntry.State;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -123,15 +124,17 @@ final class Rollout {
             }
             RolloutEntry.Step step = picture.find(Kind.ROLLOUT_STEPS, deployment + "/" + change.vm())
                     .orElse(null);
-            if (step != null && step.other() != null) {
+            if (step != null && (step.other() != null || step.stage() == Stage.HEALTHY)) {
                 found.put(change.vm(), step.stage());
+            }
+            if (step != null && step.other() != null) {
                 steps.add(
                         step.stage() == Stage.WAITING
                                 ? new Step(change, step.other(), now, place)
                                 : new Step(change, now, step.other(), place));
             } else if (change.kind() != VmChange.Kind.NEW) {
                 steps.add(new Step(change, now, now, place));
-            } else if (entry.update() != null) {
+            } else if (entry.stepwise()) {
                 steps.add(new Step(change, now, null, place));
             } else {
                 steps.add(new Step(VmChange.of(change.vm(), change.host(), VmChange.Kind.SAME), now, now, place));
@@ -159,6 +162,11 @@ final class Rollout {
     /** Returns the rolling update, or null if all VMs change at once. */
     Update update() {
         return entry.update();
+    }
+
+    /** Whether the VMs follow their dependencies. */
+    boolean isOrdered() {
+        return entry.ordered() != null;
     }
 
     boolean isStored() {
@@ -211,7 +219,7 @@ final class Rollout {
     boolean isDeferred(Step step) {
         VmChange.Kind kind = step.change().kind();
         if (kind == VmChange.Kind.RESTART) {
-            return update() != null;
+            return entry.stepwise();
         }
         return !isBatched() && (large || (stored && update() != null && kind == VmChange.Kind.SAME)) && step.rewrites();
     }
@@ -313,9 +321,9 @@ final class Rollout {
                 : reached;
     }
 
-    /** Records that a changed VM is healthy, so that the next leader does not wait for it again. */
+    /** Records that a changed VM is healthy or that a job has completed, so that the next leader does not wait for it again. */
     Change<Void> markHealthy(Picture now, Step step) {
-        boolean recorded = stored && step.change().kind() == VmChange.Kind.RESTART;
+        boolean recorded = stored && (step.change().kind() == VmChange.Kind.RESTART || step.has(Startup.Role.JOB));
         return change(now, step, recorded ? List.of(record(step, Stage.HEALTHY, step.before())) : List.of());
     }
 
@@ -378,7 +386,7 @@ final class Rollout {
         boolean recorded = stored && update() != null;
         return new Change<>(
                 List.of(),
-                recorded ? List.of(Kind.ROLLOUTS.put(deployment, entry.failed(State.ROLLING_BACK, why))) : List.of(),
+                recorded ? List.of(Kind.ROLLOUTS.put(deployment, entry.in(State.ROLLING_BACK, why))) : List.of(),
                 null);
     }
 
@@ -399,7 +407,7 @@ final class Rollout {
     Change<Void> halt(Picture now, String why) {
         List<Op> ops = deleteSteps(now);
         if (stored) {
-            ops.add(Kind.ROLLOUTS.put(deployment, entry.failed(State.HALTED, why)));
+            ops.add(Kind.ROLLOUTS.put(deployment, entry.in(State.HALTED, why)));
         }
         if (entry.revision() != entry.previous()) {
             String name = Revision.name(deployment, entry.revision());
@@ -409,10 +417,22 @@ final class Rollout {
         return new Change<>(List.of(), ops, null);
     }
 
+    /** Holds an update after its canaries. The steps stay in the cluster state. */
+    Change<Void> hold() {
+        return new Change<>(List.of(), List.of(Kind.ROLLOUTS.put(deployment, entry.in(State.HELD, null))), null);
+    }
+
     /** Returns the transactions that delete those new VMs for which {@link #undo} has no capacity. */
     Stream<Function<Picture, Change<Void>>> beforeUndo() {
-        List<Step> added = steps.stream().filter(step -> step.before() == null).toList();
-        return IntStream.iterate(UNDO_VMS, from -> from < added.size(), from -> from + UNDO_VMS)
+        return deleting(steps.stream()
+                .filter(step -> step.before() == null)
+                .skip(UNDO_VMS)
+                .toList());
+    }
+
+    /** Returns the transactions that delete these new VMs. */
+    static Stream<Function<Picture, Change<Void>>> deleting(List<Step> added) {
+        return IntStream.iterate(0, from -> from < added.size(), from -> from + UNDO_VMS)
                 .mapToObj(from -> added.subList(from, Math.min(added.size(), from + UNDO_VMS)))
                 .map(batch -> now -> new Change<>(List.of(), deleteAdded(now, batch), null));
     }

@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.time.Instant;
@@ -51,6 +52,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     public static final String NAME = "scheduler";
 
     private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
+    private static final Duration EXPIRE_EVERY = Duration.ofMinutes(10);
     private static final Duration DRAIN_EVERY = Duration.ofSeconds(1);
     private static final Duration RESUME_EVERY = Duration.ofSeconds(1);
     private static final Duration WATCH_EVERY = Duration.ofMillis(250);
@@ -155,6 +157,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Finished(Planned planned, Throwable failure) implements Command {}
 
+    private record ExpireSecrets() implements Command {}
+
     private record Drain() implements Command {}
 
     private record ResumeRollouts() implements Command {}
@@ -240,6 +244,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             Catalog catalog, Hosts hosts, EventLog events, Function<VmEntry, CompletionStage<VmEntry>> resize) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(new Housekeeping(), TIDY_EVERY);
+            timers.startTimerWithFixedDelay(new ExpireSecrets(), EXPIRE_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
             timers.startTimerWithFixedDelay(new ResumeRollouts(), RESUME_EVERY);
             timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
@@ -258,6 +263,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Follow.class, this::onFollow)
                 .onMessage(Due.class, this::onDue)
                 .onMessage(Housekeeping.class, this::onHousekeeping)
+                .onMessage(ExpireSecrets.class, this::onExpireSecrets)
                 .onMessage(Drain.class, this::onDrain)
                 .onMessage(ResumeRollouts.class, this::onResumeRollouts)
                 .onMessage(Watch.class, this::onWatch)
@@ -374,6 +380,17 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             getContext().getLog().debug("cannot check for deploys to resume", e);
         }
         return decideNext();
+    }
+
+    /** A failure needs no handling, because the next round finds the same versions. */
+    private Behavior<Command> onExpireSecrets(ExpireSecrets m) {
+        if (catalog.leaderTerm().isPresent()
+                && !catalog.now().all(Kind.SECRET_VERSIONS).isEmpty()) {
+            var unused = catalog.change(
+                    "deleting old secrets",
+                    picture -> SecretReferences.deleteExpired(picture, System.currentTimeMillis()));
+        }
+        return this;
     }
 
     private Behavior<Command> onDrain(Drain m) {

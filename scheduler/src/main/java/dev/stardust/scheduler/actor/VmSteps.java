@@ -92,8 +92,9 @@ final class VmSteps {
         requireValidMemoryChange(before.spec(), wanted.spec());
         boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);
         // A VM that was restored from a snapshot keeps its disks, although they differ from its image.
-        boolean renewed = options.update() != null
-                && options.update().freshDisks()
+        boolean renewed = (wanted.ruled().freshDisk() != null
+                        || (options.update() != null && options.update().freshDisks()))
+                && !options.partial()
                 && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
         if (renewed || options.freshDisks().contains(name)) {
             VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);

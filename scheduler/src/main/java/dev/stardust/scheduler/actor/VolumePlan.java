@@ -116,17 +116,7 @@ final class VolumePlan {
     /** A volume that was created as replicated stays replicated, whatever the VM that writes to it specifies. */
     private VolumeMount withDurability(VolumeMount mount) {
         VolumeEntry volume = there.get(mount.name());
-        return volume == null || volume.replicated() == null || mount.readOnly()
-                ? mount
-                : new VolumeMount(
-                        mount.name(),
-                        mount.path(),
-                        false,
-                        mount.sizeMib(),
-                        mount.content(),
-                        mount.was(),
-                        true,
-                        mount.dedup());
+        return volume == null || volume.replicated() == null || mount.readOnly() ? mount : mount.withReplicas();
     }
 
     private int sizeMib(String volume) {

@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import java.util.List;
@@ -16,7 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Decides whether a VM of a deployment boots a newer spec than its host has, and records that in the cluster state. */
+/** Decides whether a VM of a deployment, or one whose secrets have changed, boots a newer spec than its host has, and records that in the cluster state. */
 final class BootPlan {
     private static final long LEADER_TIMEOUT_S = 10;
 
@@ -40,7 +41,9 @@ final class BootPlan {
                     events.addForVm(
                             vm.name(),
                             vm.spec().id(),
-                            "booting the current revision of deployment " + next.deployment());
+                            next.deployment().isEmpty()
+                                    ? "booting with the current secrets"
+                                    : "booting the current revision of deployment " + next.deployment());
                     // If the write fails, the VM still boots, and shows as out of date until the next deploy.
                     return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
                             .handle((done, failure) -> Optional.of(next.spec().booting()));
@@ -59,7 +62,8 @@ final class BootPlan {
         if (entry == null
                 || resumesMemory
                 || picture.find(Kind.RESIZES, vm.name()).isPresent()
-                || entry.deployment().isEmpty()
+                || (entry.deployment().isEmpty()
+                        && SecretReferences.usesOf(entry.spec()).equals(SecretReferences.usesOf(vm.spec())))
                 || !picture.isAt(vm.name(), host, vm.epoch())
                 || !entry.spec().isSameVm(vm.spec())) {
             return Optional.empty();

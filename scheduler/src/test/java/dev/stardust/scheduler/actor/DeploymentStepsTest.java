@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Update;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +17,8 @@ import org.junit.jupiter.api.Test;
 
 final class DeploymentStepsTest {
     private static DeploymentPlan.Step step(String vm, VmChange.Kind kind) {
-        return new DeploymentPlan.Step(VmChange.of(vm, "a", kind), null, null, null);
+        return new DeploymentPlan.Step(
+                VmChange.of(vm, "a", kind), VmEntry.builder().build(), null, null);
     }
 
     private static VmReply done(HostRequest order) {

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
@@ -29,6 +30,7 @@ import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.SpecException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -477,5 +479,29 @@ final class RolloutTest {
         assertFalse(rollout.isCancelled(now()));
         write(Kind.ROLLOUTS.delete("d"));
         assertTrue(rollout.isCancelled(now()));
+    }
+
+    @Test
+    void aHeldUpdateKeepsItsStepsAndRefusesOtherDeploys() throws Exception {
+        complete(begin(file("update: {canary: 1}", 2, 64)));
+        Rollout first = begin(file("update: {canary: 1}", 2, 128));
+        update(first, 0);
+        commit(first.markHealthy(now(), first.steps().get(0)));
+        commit(first.hold());
+
+        assertEquals(List.of("2", "1!"), revisions());
+        assertEquals(Optional.empty(), LargeRollout.withLeftovers(now()));
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, () -> begin(file("", 2, 64)))
+                        .code());
+
+        commit(new Promote("d", false, null).plan(now()).change());
+        Rollout next = resumed();
+        assertEquals(
+                List.of(true, false),
+                next.steps().stream().map(next::wasHealthy).toList());
+        complete(next);
+        assertEquals(List.of("2", "2"), revisions());
     }
 }

@@ -9,6 +9,7 @@ import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestCopies;
 import dev.stardust.vm.guest.GuestServices;
 import dev.stardust.vm.guest.GuestSessions;
+import dev.stardust.vm.guest.SecretStore;
 import dev.stardust.vm.guest.SessionMigrations;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.Workers;
@@ -48,6 +49,11 @@ public final class GuestWork implements AutoCloseable {
                 .request(DiskSharingOp.NAME, new DiskSharingOp.Payload(request), DISK_REQUEST_TIMEOUT)
                 .thenApply(response -> WorkerCodec.fromTree(response, DiskSharingOp.Payload.class)
                         .bytes())));
+    }
+
+    /** Lets guests use the cluster's secrets. Internal: not part of the supported API. */
+    public void useSecrets(SecretStore store) {
+        agents().useSecrets(store);
     }
 
     /** See {@link FreePages#find}. Internal: not part of the supported API. */

@@ -133,7 +133,7 @@ public final class LeftMemories implements AutoCloseable {
     private static boolean hasSecrets(ResolvedSpec vm) {
         // The RAM of a VM with persistent memory may hold copies of its regions.
         return vm.extras().persistentMemory() != null
-                || (vm.workload() != null && !vm.workload().secrets().isEmpty());
+                || (vm.workload() != null && vm.workload().hasSecrets());
     }
 
     /** Returns the prefix of the VM's file name. It differs from that of any earlier or later VM with the same name. */

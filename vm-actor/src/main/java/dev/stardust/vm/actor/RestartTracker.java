@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.OptionalLong;
@@ -111,7 +112,11 @@ final class RestartTracker {
 
     /** Returns whether a failed health check stops the VM. */
     boolean stopsWhenUnhealthy(VmRecord vm) {
-        return vm.stoppedIn() == null && care.rules(vm).restart() != Rules.Restart.NEVER;
+        HealthCheck check =
+                vm.spec().workload() == null ? null : vm.spec().workload().health();
+        return vm.stoppedIn() == null
+                && care.rules(vm).restart() != Rules.Restart.NEVER
+                && (check == null || check.restart() == null);
     }
 
     /** A VM that a drain stopped still counts if its policy restarts it, so that another host may take it over. */

@@ -31,6 +31,11 @@ public final class AgentException extends IOException {
         return new AgentException(what + ": " + getMessage(), errno);
     }
 
+    /** Returns a copy with another message. Internal: not part of the supported API. */
+    public AgentException withMessage(String message) {
+        return new AgentException(message, errno);
+    }
+
     /** Returns the guest's errno, or 0 if there is none. */
     public int errno() {
         return errno;

@@ -1,6 +1,7 @@
 package dev.stardust.vm.agent;
 
 import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.channels.ByteChannel;
 import java.nio.file.Path;
@@ -114,6 +115,18 @@ public final class GuestAgent implements AutoCloseable {
      */
     public CompletionStage<Void> mountVolume(String serial, String path, boolean readOnly) {
         return mount(AgentFields.NAME, serial, path, readOnly);
+    }
+
+    /** Like the method above, and fills an empty volume if the mount asks for that. Internal: not part of the supported API. */
+    public CompletionStage<Void> mountVolume(VolumeMount volume) {
+        return volume.populate() == null
+                ? mountVolume(volume.serial(), volume.path(), volume.readOnly())
+                : done(
+                        MOUNT_VOLUME,
+                        new AgentFields()
+                                .add(AgentFields.NAME, volume.serial())
+                                .add(AgentFields.PATH, volume.path())
+                                .add(AgentFields.MODE, 1));
     }
 
     /**

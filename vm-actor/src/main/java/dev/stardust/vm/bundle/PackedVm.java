@@ -160,6 +160,12 @@ public record PackedVm(
         }
         SaveRestrictions.requireSavableDisks(saved);
         ContainerRules.requireValid(saved);
+        if (saved.workload() != null && saved.workload().secretUses().stream().anyMatch(use -> use.name() == null)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pack VM " + saved.name()
+                            + ": its variables, arguments or files come from this cluster's secrets. Create an image with 'stardust commit', and share that with the deployment file");
+        }
         for (VolumeMount volume : saved.extras().volumes()) {
             if (volume.readOnly()) {
                 throw new ClusterException(
@@ -208,7 +214,7 @@ public record PackedVm(
                         vm.linux() == null || vm.hasSecureBoot()
                                 ? vm.linux()
                                 : vm.linux().withoutSignedOriginal())
-                .workload(vm.workload() == null ? null : vm.workload().withSecrets(secretsWithoutPaths(vm.workload())))
+                .workload(vm.workload() == null ? null : withoutSecrets(vm.workload()))
                 .id(vm.id())
                 .build();
     }
@@ -217,10 +223,11 @@ public record PackedVm(
         return save == null ? null : new StoredSave(save.manifest(), key, save.sequence(), save.approved());
     }
 
-    private static Map<String, String> secretsWithoutPaths(Workload workload) {
+    private static Workload withoutSecrets(Workload workload) {
         Map<String, String> names = new LinkedHashMap<>();
         workload.secrets().keySet().forEach(name -> names.put(name, ""));
-        return names;
+        workload.secretUses().forEach(use -> names.put(use.name(), ""));
+        return workload.toBuilder().secrets(names).stored(null).build();
     }
 
     /** Whether the bundle includes the VM's memory. */
@@ -371,6 +378,8 @@ public record PackedVm(
         require(HOST_NAME.matcher(vm.hostName()).matches());
         require(vm.patienceS() >= 0 && vm.patienceS() <= MOST_WAIT_S);
         HealthCheck health = vm.workload() == null ? null : vm.workload().health();
+        require(vm.workload() == null
+                || vm.workload().stored() == null); // A bundle must not read this cluster's secrets.
         require(health == null
                 || (!health.command().isEmpty()
                         && isWait(health.intervalS())

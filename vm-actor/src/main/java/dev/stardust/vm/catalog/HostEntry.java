@@ -3,9 +3,9 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.Workload;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -86,19 +86,34 @@ public record HostEntry(
     /** Adds zones, the number of chunk copies, the lease length, checks of the chunk store, and replicated disks. */
     public static final int RESILIENCE_LEVEL = 13;
 
+    /** Adds the cluster's secrets, dependencies, jobs, canary and surge updates, and volumes with an image's files. */
+    public static final int APPLICATION_LEVEL = 14;
+
     /** The feature level of this version. */
-    public static final int LEVEL = RESILIENCE_LEVEL;
+    public static final int LEVEL = APPLICATION_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
     /** A setting of a VM that nodes below that feature level would ignore. */
-    private record Feature(int level, String name, Predicate<Extras> isUsed) {}
+    private record Feature(int level, String name, Predicate<ResolvedSpec> isUsed) {}
 
     private static final List<Feature> FEATURES = List.of(
-            new Feature(PERSISTENT_MEMORY_LEVEL, "persistent memory", vm -> vm.persistentMemory() != null),
-            new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.shape().equals(Shape.DEFAULT)),
-            new Feature(STORAGE_LEVEL, "deduplication", Extras::setsDedup),
-            new Feature(RESILIENCE_LEVEL, "replicated disks", Extras::replicatesDisks));
+            new Feature(
+                    PERSISTENT_MEMORY_LEVEL,
+                    "persistent memory",
+                    vm -> vm.extras().persistentMemory() != null),
+            new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.extras().shape().equals(Shape.DEFAULT)),
+            new Feature(STORAGE_LEVEL, "deduplication", vm -> vm.extras().setsDedup()),
+            new Feature(RESILIENCE_LEVEL, "replicated disks", vm -> vm.extras().replicatesDisks()),
+            new Feature(APPLICATION_LEVEL, "cluster secrets", vm -> !workloadOf(vm)
+                    .secretUses()
+                    .isEmpty()),
+            new Feature(APPLICATION_LEVEL, "populated volumes", vm -> vm.extras().volumes().stream()
+                    .anyMatch(volume -> volume.populate() != null)),
+            new Feature(APPLICATION_LEVEL, "these health settings", vm -> Optional.ofNullable(
+                            workloadOf(vm).health())
+                    .filter(check -> check.startPeriodS() != null || check.restart() != null)
+                    .isPresent()));
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
@@ -234,8 +249,12 @@ public record HostEntry(
         return Optional.ofNullable(spec.hypervisor() == Hypervisor.CONTAINER ? containerWarning : null);
     }
 
+    private static Workload workloadOf(ResolvedSpec vm) {
+        return vm.workload() == null ? Workload.OF_IMAGE : vm.workload();
+    }
+
     private static Stream<Feature> featuresOf(ResolvedSpec spec) {
-        return FEATURES.stream().filter(feature -> feature.isUsed().test(spec.extras()));
+        return FEATURES.stream().filter(feature -> feature.isUsed().test(spec));
     }
 
     /** Returns the feature levels that the settings of a VM need. Internal: not part of the supported API. */

@@ -76,6 +76,12 @@ public final class Kind<T> {
     public static final Kind<Revision> PLANS = json("plans/", Revision.class);
     public static final Kind<Quota> QUOTAS = json("quotas/", Quota.class);
 
+    /** The current version of each secret. Internal: not part of the supported API. */
+    public static final Kind<String> SECRETS = text("secrets/");
+
+    /** Internal: not part of the supported API. */
+    public static final Kind<SecretVersion> SECRET_VERSIONS = json("secret-versions/", SecretVersion.class);
+
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
     public static final Kind<ResizeEntry> RESIZES = json("resizes/", ResizeEntry.class);
     public static final Kind<Placement> PLACEMENTS = json(Placement.PREFIX, Placement.class);
@@ -158,6 +164,8 @@ public final class Kind<T> {
             ROLLOUT_STEPS,
             PLANS,
             QUOTAS,
+            SECRETS,
+            SECRET_VERSIONS,
             VMS,
             RESIZES,
             PLACEMENTS,

@@ -443,7 +443,7 @@ public final class Picture {
     /** Returns the entry that a rolling update has yet to write or may roll back to. */
     private Optional<VmEntry> otherInRollout(VmEntry vm) {
         return find(Kind.ROLLOUTS, vm.deployment())
-                .filter(RolloutEntry::active)
+                .filter(RolloutEntry::unfinished)
                 .flatMap(rollout -> find(
                         Kind.ROLLOUT_STEPS, vm.deployment() + "/" + vm.spec().name()))
                 .map(RolloutEntry.Step::other);

@@ -3,7 +3,7 @@ package dev.stardust.vm.catalog;
 import dev.stardust.vm.spec.Update;
 
 /**
- * The value of {@code rollouts/DEPLOYMENT}: a deploy that is in progress, or an update that has halted. The next leader resumes it.
+ * The value of {@code rollouts/DEPLOYMENT}: a deploy that is in progress, or an update that is halted or held. The next leader resumes it.
  * Internal: not part of the supported API.
  *
  * @param id the id by which clients follow it
@@ -15,6 +15,7 @@ import dev.stardust.vm.spec.Update;
  * @param note how it came about, for the history
  * @param failure why it rolls back or has halted, or null
  * @param unwritten true until a large deploy has written the entries of its new and changed VMs; else null
+ * @param ordered true if its VMs have a {@link dev.stardust.vm.spec.Startup}; else null
  */
 public record RolloutEntry(
         String id,
@@ -26,7 +27,8 @@ public record RolloutEntry(
         String previousSize,
         String note,
         String failure,
-        Boolean unwritten) {
+        Boolean unwritten,
+        Boolean ordered) {
     /** Creates the entry of a deploy that was written in one transaction. */
     public RolloutEntry(
             String id,
@@ -38,20 +40,43 @@ public record RolloutEntry(
             String previousSize,
             String note,
             String failure) {
-        this(id, state, update, changes, previous, revision, previousSize, note, failure, null);
+        this(id, state, update, changes, previous, revision, previousSize, note, failure, null, null);
     }
 
     /** Returns the entry of a large deploy. */
     public RolloutEntry large(boolean written) {
         return new RolloutEntry(
-                id, state, update, null, previous, revision, previousSize, note, failure, written ? null : true);
+                id,
+                state,
+                update,
+                null,
+                previous,
+                revision,
+                previousSize,
+                note,
+                failure,
+                written ? null : true,
+                ordered);
+    }
+
+    /** Returns the entry of a deploy that follows the dependencies of its VMs. */
+    public RolloutEntry inOrder() {
+        return new RolloutEntry(
+                id, state, update, changes, previous, revision, previousSize, note, failure, unwritten, true);
+    }
+
+    /** Whether each changed VM gets its new entry only when its turn comes. */
+    public boolean stepwise() {
+        return update != null || ordered != null;
     }
 
     /** The state of a rollout. */
     public enum State {
         UPDATING("updating"),
         ROLLING_BACK("rolling back"),
-        HALTED("halted");
+        HALTED("halted"),
+        /** The canaries are updated, and the rest waits for a user. */
+        HELD("held");
 
         private final String label;
 
@@ -86,11 +111,32 @@ public record RolloutEntry(
 
     /** Whether a leader still has work to do for it. */
     public boolean active() {
+        return state == State.UPDATING || state == State.ROLLING_BACK;
+    }
+
+    /** Whether its steps are still needed. */
+    public boolean unfinished() {
         return state != State.HALTED;
     }
 
-    /** Returns this rollout after a VM has failed. */
-    public RolloutEntry failed(State next, String why) {
-        return new RolloutEntry(id, next, update, changes, previous, revision, previousSize, note, why);
+    /** Returns this held rollout as a new request that promotes it or, if there is a reason, rolls it back. */
+    public RolloutEntry released(String request, String why) {
+        return new RolloutEntry(
+                request,
+                why == null ? State.UPDATING : State.ROLLING_BACK,
+                update.withoutCanary(),
+                changes,
+                previous,
+                revision,
+                previousSize,
+                note,
+                why,
+                null,
+                ordered);
+    }
+
+    /** Returns this rollout in another state. {@code why} is null unless a VM has failed. */
+    public RolloutEntry in(State next, String why) {
+        return new RolloutEntry(id, next, update, changes, previous, revision, previousSize, note, why, null, ordered);
     }
 }

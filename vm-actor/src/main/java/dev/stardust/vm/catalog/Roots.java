@@ -61,6 +61,7 @@ public final class Roots {
             Kind.ROLLOUTS,
             Kind.PLANS,
             Kind.QUOTAS,
+            Kind.SECRETS,
             Kind.BOOT_CERTIFICATES,
             Kind.SIGNED_BUILDS,
             Kind.PLACEMENTS,
@@ -141,6 +142,8 @@ public final class Roots {
             copies.put(copy, who);
         } else if (value instanceof MemoryEntry memory) {
             memory.stored().forEach(save -> manifest(save.manifest(), who));
+        } else if (value instanceof SecretVersion secret) {
+            secret.chunks().forEach(id -> put(CHUNK, id, who));
         } else if (kind == Kind.FIRST_READS) {
             put(CHUNK, (String) value, who);
         } else {

@@ -6,6 +6,7 @@ import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VmLimits;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -295,12 +296,21 @@ public final class SpecChange {
         for (String field : fields) {
             if (field.equals("extras")) {
                 addExtras(old.path(field), now.path(field), different);
+            } else if (field.equals("workload") && differOnlyInSecrets(before.workload(), after.workload())) {
+                different.add("secrets or files");
             } else if (!old.path(field).equals(now.path(field))) {
                 different.add(SAVED_STATE.contains(field) ? savedState : FILE_FIELD_NAMES.getOrDefault(field, field));
             }
         }
         different.addAll(before.extras().shape().differences(after.extras().shape()));
         return List.copyOf(different);
+    }
+
+    private static boolean differOnlyInSecrets(Workload before, Workload after) {
+        return before != null
+                && after != null
+                && !before.equals(after)
+                && before.toBuilder().stored(after.stored()).build().equals(after);
     }
 
     /** Ignores volume sizes: a volume is resized separately, and only while no VM uses it. */

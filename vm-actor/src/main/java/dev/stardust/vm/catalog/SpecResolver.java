@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
@@ -10,7 +12,9 @@ import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.ImageDeclarations;
 import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
@@ -40,8 +44,12 @@ final class SpecResolver {
     }
 
     static ResolvedSpec resolve(
-            VmSpec spec, Map<String, ImageEntry> images, Map<String, BaseEntry> bases, Kernels kernels, Sizes sizes) {
-        spec.disks().forEach(disk -> find("image", disk.image(), images, spec.name()));
+            VmSpec asked, Map<String, ImageEntry> images, Map<String, BaseEntry> bases, Kernels kernels, Sizes sizes) {
+        asked.disks().forEach(disk -> find("image", disk.image(), images, asked.name()));
+        VmSpec spec = asked.disks().isEmpty()
+                ? asked
+                : ImageDeclarations.applied(
+                        asked, config(images.get(asked.disks().get(0).image())));
         ImageBoot start = spec.base() == null ? start(spec, images) : null;
         List<Disk> disks = new ArrayList<>();
         for (VmSpec.Disk disk : spec.disks()) {
@@ -70,6 +78,12 @@ final class SpecResolver {
                     .build();
         }
         return fromBase(spec, find("base", spec.base(), bases, spec.name()));
+    }
+
+    private static JsonNode config(ImageEntry image) {
+        return image.origin() == null || image.origin().metadata() == null
+                ? MissingNode.getInstance()
+                : image.origin().metadata().path("config");
     }
 
     private static ImageLinux linux(VmSpec spec, ImageBoot start, Map<String, ImageEntry> images, Kernels kernels) {
@@ -190,8 +204,9 @@ final class SpecResolver {
                     "VM " + spec.name()
                             + " sets maxCpus, maxMemory or sockets, so it must boot from a Linux image with the guest agent: 'stardust image ls' shows which images boot");
         }
-        boolean forAgent =
-                !spec.workload().equals(Workload.OF_IMAGE) || spec.extras().mounts();
+        boolean forAgent = !spec.workload().equals(Workload.OF_IMAGE)
+                || spec.extras().mounts()
+                || spec.rules().has(Startup.Role.JOB);
         if (start == null && forAgent) {
             throw new ClusterException(
                     ErrorCode.USAGE,

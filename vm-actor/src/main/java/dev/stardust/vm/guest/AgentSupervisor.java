@@ -31,6 +31,9 @@ final class AgentSupervisor {
     /** A guest on an overloaded host responds late. After this much silence the connection counts as dead. */
     private static final long PING_TIMEOUT_MS = 30_000;
 
+    /** The longest pause between the health checks of the start period, as in Docker. */
+    private static final long START_INTERVAL_MS = 5_000;
+
     private static final long NEVER = Long.MAX_VALUE;
     private static final long MS_PER_S = 1_000;
 
@@ -89,6 +92,7 @@ final class AgentSupervisor {
     private long pingUntilMs = NEVER;
     private long checkAtMs = NEVER;
     private long checkUntilMs = NEVER;
+    private long startPeriodEndMs = NEVER;
     private long checkedMs;
     private int failures;
     private String health;
@@ -179,6 +183,7 @@ final class AgentSupervisor {
     List<Step> resumed(long suspendedMs) {
         LongUnaryOperator later = atMs -> atMs == NEVER ? NEVER : atMs + suspendedMs;
         pingUntilMs = later.applyAsLong(pingUntilMs);
+        startPeriodEndMs = later.applyAsLong(startPeriodEndMs);
         checkAtMs = later.applyAsLong(checkAtMs);
         checkUntilMs = later.applyAsLong(checkUntilMs);
         if (phase == Phase.RESTING) {
@@ -279,8 +284,9 @@ final class AgentSupervisor {
     }
 
     List<Step> exited(ExitStatus status) {
-        String cause =
-                status.outOfMemory() ? ": it was killed for running out of memory. Raise the limit with --memory" : "";
+        String cause = status.outOfMemory()
+                ? ": it was killed for running out of memory. Raise the limit with --memory, with 'memory' in a deployment file, or with 'mem_limit' in a Compose file"
+                : "";
         return reportExit("the command exited with code " + status.code() + cause, status.code(), 0);
     }
 
@@ -336,20 +342,28 @@ final class AgentSupervisor {
 
     private void expectCheck(long nowMs) {
         if (check != null) {
-            checkAtMs = nowMs + check.intervalS() * MS_PER_S;
+            if (startPeriodEndMs == NEVER) {
+                startPeriodEndMs = nowMs + check.graceS() * MS_PER_S;
+            }
+            checkAtMs =
+                    nowMs + Math.min(check.intervalS() * MS_PER_S, isInStartPeriod(nowMs) ? START_INTERVAL_MS : NEVER);
         }
+    }
+
+    private boolean isInStartPeriod(long nowMs) {
+        return nowMs < startPeriodEndMs && health.equals(GuestStatus.STARTING);
     }
 
     private void count(boolean good, long nowMs) {
         checkedMs = checkingMs(nowMs);
         checkUntilMs = NEVER;
-        expectCheck(nowMs);
-        failures = good ? 0 : failures + 1;
+        failures = good || isInStartPeriod(nowMs) ? 0 : failures + 1;
         if (good) {
             health = GuestStatus.HEALTHY;
         } else if (failures >= check.retries()) {
             health = GuestStatus.UNHEALTHY;
         }
+        expectCheck(nowMs);
     }
 
     private List<Step> reportExit(String reason, int code, int errno) {

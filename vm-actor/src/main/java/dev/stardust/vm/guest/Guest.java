@@ -1,5 +1,7 @@
 package dev.stardust.vm.guest;
 
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
@@ -9,7 +11,6 @@ import dev.stardust.vm.spec.Workload;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -62,19 +63,28 @@ final class Guest {
         workloadKnown = false;
     }
 
-    CompletionStage<Void> startWorkload(Executor threads) {
+    CompletionStage<Void> startWorkload(GuestSecrets secrets) {
         Workload workload = spec.workload();
         GuestAgent current = agent;
-        return CompletableFuture.supplyAsync(() -> SecretFiles.read(workload.secrets()), threads)
-                .thenCompose(secrets -> current.startWorkload(
-                        new GuestCommand(
-                                workload.command(),
-                                workload.variables(),
-                                workload.folder(),
-                                workload.user(),
-                                workload.terminal() ? TERMINAL : null,
-                                workload.input()),
-                        secrets))
+        GuestCommand command = new GuestCommand(
+                workload.command(),
+                workload.variables(),
+                workload.folder(),
+                workload.user(),
+                workload.terminal() ? TERMINAL : null,
+                workload.input());
+        String program = command.arguments().get(0);
+        return secrets.files(workload)
+                .thenCompose(files -> secrets.revealed(command, workload)
+                        .thenCompose(revealed -> current.startWorkload(revealed, files)
+                                // The agent's message quotes the program, which may be a secret.
+                                .exceptionallyCompose(failure -> CompletableFuture.failedStage(
+                                        Causes.of(failure) instanceof AgentException e
+                                                        && !program.equals(revealed.arguments()
+                                                                .get(0))
+                                                ? e.withMessage("cannot run " + program + ": error " + e.errno()
+                                                        + " in the guest")
+                                                : failure))))
                 .thenAccept(pid -> LOG.info("the main command of VM {} is running with pid {}", vm, pid));
     }
 }

@@ -6,6 +6,7 @@ import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.agent.OutputListener;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
@@ -61,6 +62,8 @@ public final class GuestAgents {
     private final LongSupplier clockMs;
     private volatile BiConsumer<String, GuestAgent> onSetUp = (vm, agent) -> {};
 
+    private volatile GuestSecrets secrets;
+
     // Confined to the event loop.
     private final Map<String, Guest> guests = new HashMap<>();
     private final AgentWaiters waiters = new AgentWaiters();
@@ -90,6 +93,19 @@ public final class GuestAgents {
         this.loop = loop;
         this.threads = threads;
         this.clockMs = clockMs;
+        secrets = new GuestSecrets(null, threads);
+    }
+
+    public void useSecrets(SecretStore store) {
+        secrets = new GuestSecrets(store, threads);
+    }
+
+    /** Starts a command in a guest. Its variables and arguments may name the secrets of the VM's main command. */
+    CompletionStage<Execution> start(String vm, GuestAgent agent, GuestCommand command, OutputListener output) {
+        return CompletableFuture.supplyAsync(
+                        () -> guests.containsKey(vm) ? guests.get(vm).spec.workload() : null, loop)
+                .thenCompose(workload -> secrets.revealed(command, workload))
+                .thenCompose(revealed -> agent.start(revealed, output));
     }
 
     /** Sets an action for each new connection, which runs after any boot was cached. It must not block. */
@@ -282,7 +298,7 @@ public final class GuestAgents {
             case PREPARE ->
                 then(
                         guest,
-                        GuestConfiguration.prepare(guest.agent, guest.spec, guest.network),
+                        GuestConfiguration.prepare(guest.agent, guest.spec, guest.network, secrets),
                         (done, failure) -> prepared(guest, failure));
             case ASK_WORKLOAD ->
                 then(
@@ -292,7 +308,7 @@ public final class GuestAgents {
                                 ? guest.supervisor.workloadStatus(status, now())
                                 : protocolError(guest, failure));
             case START_WORKLOAD ->
-                then(guest, guest.startWorkload(threads), (done, failure) -> started(guest, failure));
+                then(guest, guest.startWorkload(secrets), (done, failure) -> started(guest, failure));
             case FOLLOW -> follow(guest);
             case PING ->
                 then(
@@ -408,7 +424,7 @@ public final class GuestAgents {
 
     private void check(Guest guest) {
         DiscardedOutput drain = new DiscardedOutput();
-        then(guest, guest.agent.start(healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
+        then(guest, start(guest.vm, guest.agent, healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
             if (failure != null) {
                 return guest.supervisor.checked(false, now());
             }

@@ -6,9 +6,11 @@ import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.nio.charset.StandardCharsets;
@@ -76,7 +78,14 @@ final class GuestConfiguration {
         return spec.extras().mounts()
                 || GuestDevices.needsActivation(spec)
                 || spec.extras().persistentMemory() != null
-                || asksAgent(spec.workload());
+                || asksAgent(spec.workload())
+                || !files(spec).isEmpty();
+    }
+
+    private static List<SecretUse> files(ResolvedSpec spec) {
+        return SecretReferences.usesOf(spec).stream()
+                .filter(use -> use.file() != null)
+                .toList();
     }
 
     private static boolean asksAgent(Workload workload) {
@@ -92,7 +101,7 @@ final class GuestConfiguration {
         });
     }
 
-    /** A volume, a host directory or the persistent memory, to mount in the guest. */
+    /** A volume, a host directory, a file or the persistent memory, to mount in the guest. */
     private record Mount(String path, String what, Supplier<CompletionStage<Void>> work) {
         CompletionStage<Void> make() {
             String failed = "cannot mount " + what + " at " + path;
@@ -102,14 +111,12 @@ final class GuestConfiguration {
         }
     }
 
-    /** Mounts the volumes and host directories one by one, parents first, and then applies the other guest settings. */
-    static CompletionStage<Void> prepare(GuestAgent agent, ResolvedSpec spec, GuestAddresses network) {
+    /** Mounts the volumes, host directories and files one by one, parents first, and then applies the other guest settings. */
+    static CompletionStage<Void> prepare(
+            GuestAgent agent, ResolvedSpec spec, GuestAddresses network, GuestSecrets secrets) {
         List<Mount> mounts = new ArrayList<>();
         for (VolumeMount volume : spec.extras().volumes()) {
-            mounts.add(new Mount(
-                    volume.path(),
-                    "volume " + volume.name(),
-                    () -> agent.mountVolume(volume.serial(), volume.path(), volume.readOnly())));
+            mounts.add(new Mount(volume.path(), "volume " + volume.name(), () -> agent.mountVolume(volume)));
         }
         for (FolderMount folder : spec.extras().folders()) {
             String tag = HostFolders.tag(spec.extras(), folder);
@@ -120,6 +127,11 @@ final class GuestConfiguration {
         }
         if (spec.extras().persistentMemory() != null) {
             mounts.add(new Mount("/run/persistent", "the persistent memory", agent::mountPersistentMemory));
+        }
+        List<SecretUse> files = files(spec);
+        for (SecretUse use : files) {
+            mounts.add(new Mount(
+                    use.file().path(), "secret " + use.secret(), () -> secrets.mount(agent, files.indexOf(use), use)));
         }
         mounts.sort(Comparator.comparing(Mount::path));
         CompletionStage<Void> mounted = GuestDevices.activate(agent, spec, network);

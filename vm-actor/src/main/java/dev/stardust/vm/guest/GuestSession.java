@@ -21,7 +21,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 
 /**
  * One client's exec or attach session in a guest. Output is buffered until the client fetches it, and the command may
@@ -64,8 +63,8 @@ final class GuestSession implements OutputListener {
         this.opener = opener;
     }
 
-    static GuestSession exec(String id, Supplier<GuestCommand> command) {
-        return new GuestSession(new SessionKey(id, false), (agent, output) -> agent.start(command.get(), output));
+    static GuestSession exec(String id, BiFunction<GuestAgent, OutputListener, CompletionStage<Execution>> start) {
+        return new GuestSession(new SessionKey(id, false), start);
     }
 
     static GuestSession attach(String id) {

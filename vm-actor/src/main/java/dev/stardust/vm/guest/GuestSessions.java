@@ -59,7 +59,8 @@ public final class GuestSessions {
      * @param waitMs how long to wait for the guest agent
      */
     public ExecEvent exec(String vm, String id, Supplier<GuestCommand> command, long waitMs) {
-        return open(vm, GuestSession.exec(id, command), waitMs);
+        return open(
+                vm, GuestSession.exec(id, (agent, output) -> agents.start(vm, agent, command.get(), output)), waitMs);
     }
 
     /** Opens a session that attaches to the VM's main command. The parameters are those of {@link #exec}. */

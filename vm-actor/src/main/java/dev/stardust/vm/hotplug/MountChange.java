@@ -74,7 +74,7 @@ record MountChange(LiveVm vm) {
 
     private void mount(VolumeMount volume) {
         vm.inGuest(guest -> guest.awaitDisk(volume.serial()));
-        vm.withAgent(agent -> agent.mountVolume(volume.serial(), volume.path(), volume.readOnly()));
+        vm.withAgent(agent -> agent.mountVolume(volume));
     }
 
     private void release(VolumeMount volume) {

@@ -19,7 +19,7 @@ public final class Ksm {
     public static boolean suits(ResolvedSpec vm) {
         return !vm.strict()
                 && vm.extras().persistentMemory() == null
-                && (vm.workload() == null || vm.workload().secrets().isEmpty())
+                && (vm.workload() == null || !vm.workload().hasSecrets())
                 && vm.extras().folders().isEmpty()
                 && Files.exists(RUN);
     }

@@ -67,7 +67,8 @@ public final class DeploymentSchema {
         ObjectNode schema = JsonNodeFactory.instance.objectNode();
         if (second.has("items")) {
             // OpenAPI Generator writes invalid Java for a oneOf with an array, so the type stays open.
-            return schema.put("description", first.path("description").asText() + ", or a list of strings");
+            return schema.put(
+                    "description", first.path("description").asText("a map of strings") + ", or a list of strings");
         }
         schema.putArray("oneOf").add(first).add(second);
         return schema;

@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * A parsed deployment file: a name and one {@link VmSpec} for each replica.
@@ -74,6 +77,7 @@ public record DeploymentSpec(
         Update update = Update.read(fields);
         String network = fields.text("network", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
         FileScope file = new FileScope(name, fields.flag("prefix", false), network, spreads, overrides);
+        fields.skipExtensions();
         fields.finish();
         if (groups.isEmpty() && !fields.has("vms")) {
             fields.error("vms", "missing required field: expected a list of VMs");
@@ -81,11 +85,14 @@ public record DeploymentSpec(
             fields.error("vms", "must list at least one VM");
         }
         List<VmSpec> vms = new ArrayList<>();
+        OrderChecks order = new OrderChecks();
         Map<String, String> pathOfName = new HashMap<>();
         for (int i = 0; i < groups.size() && vms.size() <= MAX_VMS; i++) {
             String path = "vms[" + i + "]";
             FieldReader group = new FieldReader(errors, path, groups.get(i));
-            for (VmSpec vm : VmFields.read(group, file, unused)) {
+            List<VmSpec> replicas = VmFields.read(group, file, unused);
+            order.add(group, replicas);
+            for (VmSpec vm : replicas) {
                 String before = pathOfName.putIfAbsent(vm.name(), path);
                 if (before != null) {
                     group.error("name", "the name " + vm.name() + " is already used by " + before);
@@ -112,6 +119,42 @@ public record DeploymentSpec(
                     "cannot scale " + entry + ": no entry of that name has a 'count' field"
                             + EditDistance.hint(entry, counted));
         }
+        order.check(
+                counts.keySet().stream().filter(entry -> counts.get(entry) == 0).collect(Collectors.toSet()));
+        if (update != null && update.surge() != null) {
+            requireSurgeNames(fields, vms, update.surge(), pathOfName.keySet());
+        }
+        if (!order.isOrdered() && (update == null || (update.canary() == null && update.surge() == null))) {
+            // Nodes of older versions can then run the deployment.
+            vms.replaceAll(vm -> vm.toBuilder()
+                    .rules(vm.rules().toBuilder().startup(null).build())
+                    .build());
+        }
         return new DeploymentSpec(name, vms, update, file.prefix);
+    }
+
+    private static void requireSurgeNames(FieldReader file, List<VmSpec> vms, int surge, Set<String> taken) {
+        vms.stream()
+                .filter(vm -> vm.rules().has(Startup.Role.REPLICA))
+                .flatMap(vm -> {
+                    int number = Integer.parseInt(vm.name().substring(vm.name().lastIndexOf('-') + 1));
+                    return number > surge ? Stream.empty() : Stream.of(Startup.surgeName(vm.name(), number));
+                })
+                .filter(name -> name.length() > VmFields.MAX_NAME_LENGTH || taken.contains(name))
+                .findFirst()
+                .ifPresent(name -> file.error(
+                        "update", "'surge' needs the name " + name + ", which is taken or too long: rename the entry"));
+    }
+
+    /**
+     * Validates a file that was translated from another format. Internal: not part of the supported API.
+     *
+     * @throws SpecException with the positions of the document's nodes
+     */
+    public static DeploymentSpec of(Node document) {
+        FieldReader.Errors errors = new FieldReader.Errors(document.at().file(), null);
+        DeploymentSpec spec = read(errors, document, Map.of(), DeployOverrides.NONE);
+        errors.throwIfAny();
+        return spec;
     }
 }

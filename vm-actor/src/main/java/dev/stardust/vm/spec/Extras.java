@@ -26,6 +26,7 @@ import java.util.Set;
  * @param hardware its running or saved machine; null before it boots, and if it does not support hotplug
  * @param dedup whether the writes to its disks are deduplicated; null for the default, which depends on its isolation
  * @param durability {@code replicated} if the flushed writes to its own disks are also stored on other hosts; otherwise null
+ * @param imageVolumes the durability of the volumes for the image's {@code VOLUME} paths; null if those get no volumes, and once the VM is resolved
  */
 public record Extras(
         @JsonAnySetter Map<String, JsonNode> devices,
@@ -35,14 +36,15 @@ public record Extras(
         Shape shape,
         Hardware hardware,
         Boolean dedup,
-        String durability) {
+        String durability,
+        String imageVolumes) {
     /** No optional devices or mounts. */
     public static final Extras NONE = builder().build();
 
     /** The fields that a container cannot use, apart from the devices. */
     static final List<String> VM_ONLY = List.of("maxCpus", "maxMemory", "sockets", "persistentMemory", "secureBoot");
 
-    private static final String REPLICATED = "replicated";
+    static final String REPLICATED = "replicated";
     private static final String CD = "cd";
     private static final String VSOCK = "vsock";
 
@@ -59,7 +61,7 @@ public record Extras(
 
     /** Creates a value without persistent memory. */
     public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
-        this(devices, volumes, folders, null, null, null, null, null);
+        this(devices, volumes, folders, null, null, null, null, null, null);
     }
 
     /** Creates a value without host directories. */
@@ -68,9 +70,9 @@ public record Extras(
     }
 
     /** Reads these fields of a VM in a deployment file. Errors are recorded in the reader. */
-    static Extras read(FieldReader in, int cpus, int memoryMib) {
+    static Extras read(FieldReader in, int cpus, int memoryMib, String prefix) {
         Map<String, JsonNode> devices = readDevices(in);
-        VolumeFields mounts = VolumeFields.read(in, in.has("count"));
+        VolumeFields mounts = VolumeFields.read(in, prefix);
         PersistentMemory persistent = PersistentMemoryFields.read(
                 in, memoryMib, devices.get("balloon").asBoolean());
         boolean dedup = in.flag("dedup", true);
@@ -83,6 +85,7 @@ public record Extras(
                 .persistentMemory(persistent)
                 .dedup(in.has("dedup") ? dedup : null)
                 .durability(replicated ? REPLICATED : null)
+                .imageVolumes(in.text("imageVolumes", null, VolumeFields.DURABILITY, "local or replicated"))
                 .shape(VmLimits.readShape(in, cpus, memoryMib))
                 .build();
     }
@@ -126,6 +129,9 @@ public record Extras(
         }
         if (durability != null) {
             all.put("durability", durability);
+        }
+        if (imageVolumes != null) {
+            all.put("imageVolumes", imageVolumes);
         }
         return all;
     }
@@ -227,7 +233,8 @@ public record Extras(
                 .shape(shape)
                 .hardware(hardware)
                 .dedup(dedup)
-                .durability(durability);
+                .durability(durability)
+                .imageVolumes(imageVolumes);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -240,6 +247,7 @@ public record Extras(
         private Hardware hardware;
         private Boolean dedup;
         private String durability;
+        private String imageVolumes;
 
         private Builder() {}
 
@@ -283,8 +291,14 @@ public record Extras(
             return this;
         }
 
+        Builder imageVolumes(String value) {
+            imageVolumes = value;
+            return this;
+        }
+
         public Extras build() {
-            return new Extras(devices, volumes, folders, persistentMemory, shape, hardware, dedup, durability);
+            return new Extras(
+                    devices, volumes, folders, persistentMemory, shape, hardware, dedup, durability, imageVolumes);
         }
     }
 }

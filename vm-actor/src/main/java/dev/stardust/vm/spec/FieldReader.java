@@ -15,6 +15,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
 /**
@@ -49,7 +50,7 @@ final class FieldReader {
         }
 
         void add(Position at, String path, String message) {
-            list.add(new SpecError(file, at == null ? 0 : at.line(), at == null ? 0 : at.column(), path, message));
+            list.add(at == null ? new SpecError(file, 0, 0, path, message) : at.error(path, message));
         }
 
         void throwIfAny() {
@@ -88,6 +89,11 @@ final class FieldReader {
 
     boolean has(String field) {
         return errors.schema == null ? entries.containsKey(field) : errors.schema.alternative();
+    }
+
+    /** Replaces the value of a field, if it is present. */
+    void rewrite(String field, UnaryOperator<Node> change) {
+        entries.computeIfPresent(field, (key, entry) -> new Entry(key, entry.at(), change.apply(entry.value())));
     }
 
     /** Records an error at a field, or at the enclosing map if the field is absent. */
@@ -254,6 +260,11 @@ final class FieldReader {
             }
         }
         return texts;
+    }
+
+    /** Accepts the fields that start with {@code x-}, which can hold YAML anchors. */
+    void skipExtensions() {
+        entries.keySet().removeIf(key -> key.startsWith("x-"));
     }
 
     /** Reports every field that was not read as unknown, and suggests the closest known field. */

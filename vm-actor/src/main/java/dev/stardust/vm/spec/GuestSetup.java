@@ -65,4 +65,9 @@ public record GuestSetup(
     public int patienceS() {
         return stopTimeoutS == null ? STOP_TIMEOUT_S : stopTimeoutS;
     }
+
+    /** Whether a tmpfs covers that path. */
+    boolean hides(String path) {
+        return tmpfs != null && tmpfs.keySet().stream().anyMatch(point -> (path + "/").startsWith(point + "/"));
+    }
 }

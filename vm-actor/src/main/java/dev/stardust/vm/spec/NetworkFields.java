@@ -60,7 +60,7 @@ final class NetworkFields {
 
     private List<VmSpec.Network> read(String entry) {
         if (file.network != null) {
-            join(vm, file.network);
+            join(vm, file.prefix + file.network);
         }
         List<Node> nodes = vm.list("networks", MAX_ENTRIES);
         for (int i = 0; i < nodes.size(); i++) {
@@ -98,16 +98,17 @@ final class NetworkFields {
     }
 
     private void join(FieldReader in, String network) {
-        if (ClusterInterface.NETWORK.matcher(file.prefix + network).matches()) {
-            joined.add(file.prefix + network);
+        if (ClusterInterface.NETWORK.matcher(network).matches()) {
+            joined.add(network);
         } else {
-            in.error("name", "expected " + ClusterInterface.NETWORK_RULE + ", got '" + file.prefix + network + "'");
+            in.error("name", "expected " + ClusterInterface.NETWORK_RULE + ", got '" + network + "'");
         }
     }
 
     private void readEntry(FieldReader in) {
         String type = in.text("type", "nat", TYPE, "nat, bridged or cluster");
         String name = in.text("name", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
+        String prefix = in.flag("prefix", true) ? file.prefix : "";
         String bridge = in.text("bridge", null, BRIDGE, "the name of a bridge on the hosts");
         String mac = in.text("mac", null, MAC, "a MAC address with an even first byte, like 02:53:44:00:01:02");
         boolean cluster = type.equals("cluster");
@@ -141,10 +142,13 @@ final class NetworkFields {
                             : "replicas cannot share this value: remove the field, or list the VMs separately instead"
                                     + " of using 'count'");
         }
+        if (!cluster && in.has("prefix")) {
+            in.error("prefix", "applies only to the name of a cluster network: remove 'prefix'");
+        }
         if (!cluster) {
             interfaces.add(new VmSpec.Network(bridge, mac, mtu, mbits(limit), natPorts(in, ports)));
         } else if (name != null) {
-            join(in, name);
+            join(in, prefix + name);
             clusterPorts.addAll(ports);
             clusterMtu = mtu;
             clusterMbits = limit == null ? clusterMbits : mbits(limit);

@@ -2,12 +2,18 @@ package dev.stardust.vm.spec;
 
 import java.util.List;
 
-/** A parsed YAML or JSON value with its position in the file, for error messages. Lines and columns start at 1. */
-sealed interface Node {
+/**
+ * A parsed YAML or JSON value with its position in the file, for error messages. Internal: not part of the supported API.
+ */
+public sealed interface Node {
     Position at();
 
-    /** A position in the file. */
-    record Position(int line, int column) {}
+    /** A position in a file. Lines and columns start at 1, and are 0 if unknown. */
+    record Position(String file, int line, int column) {
+        public SpecError error(String path, String message) {
+            return new SpecError(file, line, column, path, message);
+        }
+    }
 
     /** A map in file order. It may contain duplicate keys. */
     record MapNode(Position at, List<Entry> entries) implements Node {}
@@ -19,6 +25,9 @@ sealed interface Node {
 
     /** A string, number, boolean or null, with its original spelling. */
     record Scalar(Position at, Kind kind, String text) implements Node {}
+
+    /** A value with a YAML tag such as {@code !reset}. Only a Compose file has these. */
+    record Tagged(Position at, String tag, Node value) implements Node {}
 
     enum Kind {
         TEXT,

@@ -6,8 +6,6 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
-import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
-import com.fasterxml.jackson.dataformat.yaml.YAMLParser;
 import dev.stardust.vm.spec.Node.Entry;
 import dev.stardust.vm.spec.Node.Kind;
 import dev.stardust.vm.spec.Node.ListNode;
@@ -17,21 +15,17 @@ import dev.stardust.vm.spec.Node.Scalar;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import org.yaml.snakeyaml.error.YAMLException;
 
 /**
- * Parses YAML, or JSON if the file name ends in {@code .json}, into a {@link Node} tree. It accepts a single document
- * without aliases or tags.
+ * Parses YAML, or JSON if the file name ends in {@code .json}, into a {@link Node} tree. It accepts a single document. Internal: not part of the supported API.
  */
-final class NodeParser {
+public final class NodeParser {
     static final int MAX_CHARACTERS = 1 << 20;
-    private static final int MAX_DEPTH = 20;
+    static final int MAX_DEPTH = 20;
     private static final StreamReadConstraints LIMITS =
             StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build();
     private static final JsonFactory JSON =
             JsonFactory.builder().streamReadConstraints(LIMITS).build();
-    private static final JsonFactory YAML =
-            YAMLFactory.builder().streamReadConstraints(LIMITS).build();
 
     private final String file;
     private final JsonParser parser;
@@ -43,14 +37,26 @@ final class NodeParser {
 
     /** Throws only {@link SpecException}. */
     static Node parse(String file, String text) {
+        return parse(file, text, false);
+    }
+
+    /** Parses a Compose file, which may have tags, and in which a missing value is null. */
+    public static Node parseCompose(String file, String text) {
+        return parse(file, text, true);
+    }
+
+    private static Node parse(String file, String text, boolean compose) {
         if (text.length() > MAX_CHARACTERS) {
             throw error(file, null, "the file is too long: the limit is " + MAX_CHARACTERS + " characters");
         }
-        try (JsonParser parser = (file.endsWith(".json") ? JSON : YAML).createParser(text)) {
+        if (!file.endsWith(".json")) {
+            return YamlTree.parse(file, text, compose);
+        }
+        try (JsonParser parser = JSON.createParser(text)) {
             return new NodeParser(file, parser).document();
         } catch (JsonProcessingException e) {
-            throw error(file, position(e.getLocation()), reason(e.getOriginalMessage()));
-        } catch (IOException | YAMLException e) {
+            throw error(file, position(file, e.getLocation()), reason(e.getOriginalMessage()));
+        } catch (IOException e) {
             throw error(file, null, reason(e.getMessage()));
         }
     }
@@ -69,7 +75,6 @@ final class NodeParser {
     /** The value that starts at the current token. */
     private Node value() throws IOException {
         Position at = here();
-        refuseTagsAndAliases(at);
         return switch (parser.currentToken()) {
             case START_OBJECT -> map(at);
             case START_ARRAY -> list(at);
@@ -109,23 +114,14 @@ final class NodeParser {
         return token;
     }
 
-    private void refuseTagsAndAliases(Position at) throws IOException {
-        if (parser instanceof YAMLParser yaml && (yaml.isCurrentAlias() || yaml.getObjectId() != null)) {
-            throw error(file, at, "anchors and aliases (& and *) are not supported");
-        }
-        if (parser.getTypeId() != null) {
-            throw error(file, at, "tags (!) are not supported");
-        }
-    }
-
     private Position here() {
-        return position(parser.currentTokenLocation());
+        return position(file, parser.currentTokenLocation());
     }
 
-    private static Position position(JsonLocation location) {
+    private static Position position(String file, JsonLocation location) {
         return location == null || location.getLineNr() < 1
                 ? null
-                : new Position(location.getLineNr(), Math.max(1, location.getColumnNr()));
+                : new Position(file, location.getLineNr(), Math.max(1, location.getColumnNr()));
     }
 
     private static SpecException error(String file, Position at, String message) {

@@ -23,6 +23,8 @@ import java.util.regex.Pattern;
  * @param apart whether VMs of the same group must be on different hosts
  * @param gc when the guest's garbage is collected, or null
  * @param idleTimeoutS after how many idle seconds the VM sleeps, or null
+ * @param startup the VM's place in its deployment; null if the file has no dependency, job, canary or surge
+ * @param freshDisk true if a deploy resets the VM's disks when their image has changed, otherwise null
  */
 public record Rules(
         Restart restart,
@@ -35,7 +37,9 @@ public record Rules(
         String with,
         boolean apart,
         GcPolicy gc,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Startup startup,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean freshDisk) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE = builder().build();
 
@@ -87,7 +91,12 @@ public record Rules(
             Map<String, String> prefer,
             String with,
             boolean apart) {
-        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null);
+        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null);
+    }
+
+    /** Whether the VM has that role in its deployment. Internal: not part of the supported API. */
+    public boolean has(Startup.Role role) {
+        return startup != null && startup.role() == role;
     }
 
     /** Returns the garbage collection policy, or the default if none is set. */
@@ -129,6 +138,7 @@ public record Rules(
                 .apart(place.flag("apart", false))
                 .gc(GcPolicy.read(vm))
                 .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
+                .freshDisk(vm.flag("freshDisk", false) ? true : null)
                 .build();
         place.finish();
         return rules;
@@ -156,6 +166,8 @@ public record Rules(
                 .apart(own.apart)
                 .gc(source.apply("gc").gc)
                 .idleTimeoutS(source.apply("idleTimeout").idleTimeoutS)
+                .startup(own.startup)
+                .freshDisk(own.freshDisk)
                 .build();
     }
 
@@ -186,7 +198,9 @@ public record Rules(
                 .with(with)
                 .apart(apart)
                 .gc(gc)
-                .idleTimeoutS(idleTimeoutS);
+                .idleTimeoutS(idleTimeoutS)
+                .startup(startup)
+                .freshDisk(freshDisk);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -202,6 +216,8 @@ public record Rules(
         private boolean apart;
         private GcPolicy gc;
         private Integer idleTimeoutS;
+        private Startup startup;
+        private Boolean freshDisk;
 
         private Builder() {}
 
@@ -260,8 +276,31 @@ public record Rules(
             return this;
         }
 
+        public Builder startup(Startup value) {
+            startup = value;
+            return this;
+        }
+
+        Builder freshDisk(Boolean value) {
+            freshDisk = value;
+            return this;
+        }
+
         public Rules build() {
-            return new Rules(restart, tries, from, stays, priority, require, prefer, with, apart, gc, idleTimeoutS);
+            return new Rules(
+                    restart,
+                    tries,
+                    from,
+                    stays,
+                    priority,
+                    require,
+                    prefer,
+                    with,
+                    apart,
+                    gc,
+                    idleTimeoutS,
+                    startup,
+                    freshDisk);
         }
     }
 }

@@ -11,6 +11,8 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * @param rollback whether all VMs are rolled back when one fails; otherwise the update halts
  * @param freshDisks whether a VM whose image changed boots the new image and loses its disk writes
  * @param drainS seconds for which a replica on the cluster network may finish its connections; null for the default
+ * @param canary how many VMs of each entry are updated before the update is held; null if it is not held
+ * @param surge how many extra replicas an entry has during its update, or null
  */
 public record Update(
         int maxUnavailable,
@@ -18,7 +20,10 @@ public record Update(
         int deadlineS,
         boolean rollback,
         boolean freshDisks,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Integer drainS) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer drainS,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer canary,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer surge) {
+    private static final int MAX_REPLICAS = 1_000;
     private static final int USUAL_DRAIN_S = 30;
     private static final int LONGEST_S = 3_600;
     private static final int USUALLY_HEALTHY_S = 10;
@@ -27,6 +32,17 @@ public record Update(
     /** Creates settings with the default drain time. */
     public Update(int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks) {
         this(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, null);
+    }
+
+    /** Creates settings without a canary or a surge. */
+    public Update(
+            int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks, Integer drainS) {
+        this(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, drainS, null, null);
+    }
+
+    /** Returns these settings for an update that is not held. */
+    public Update withoutCanary() {
+        return new Update(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, drainS, null, surge);
     }
 
     /** Returns {@link #drainS}, or its default. */
@@ -48,8 +64,15 @@ public record Update(
                 in.wholeNumber("deadlineS", USUAL_DEADLINE_S, 1, LONGEST_S),
                 in.flag("rollback", true),
                 in.flag("freshDisks", false),
-                in.has("drainS") ? drainS : null);
+                in.has("drainS") ? drainS : null,
+                replicas(in, "canary"),
+                replicas(in, "surge"));
         in.finish();
         return update;
+    }
+
+    private static Integer replicas(FieldReader in, String field) {
+        int number = in.wholeNumber(field, 0, 1, MAX_REPLICAS);
+        return number == 0 ? null : Integer.valueOf(number);
     }
 }

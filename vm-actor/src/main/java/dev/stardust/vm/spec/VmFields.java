@@ -22,7 +22,7 @@ final class VmFields {
     static final int MOST_CPUS = 32;
     private static final int USUAL_MEMORY_MIB = 256;
 
-    private static final int MAX_NAME_LENGTH = 40;
+    static final int MAX_NAME_LENGTH = 40;
     private static final int MAX_COUNT = 1_000;
 
     /** The maximum size of a writable disk. */
@@ -74,7 +74,7 @@ final class VmFields {
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, file, name);
-        Extras extras = withPrefix(in, Extras.read(in, cpus.count(), memoryMib), file.prefix);
+        Extras extras = Extras.read(in, cpus.count(), memoryMib, file.prefix);
         Rules rules = placed(Rules.read(in), file.prefix, in.has("count") ? networks : List.of());
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
@@ -88,7 +88,8 @@ final class VmFields {
         String spread = in.flag("spread", false) || rules.apart() ? file.deployment + "/" + name : file.spread;
         Hypervisor hypervisor = RuntimeFields.read(in);
         Workload workload = WorkloadFields.read(in);
-        requireNoneHidden(in, extras, workload.guest());
+        requireNoneHidden(in, extras, workload);
+        rules = rules.toBuilder().startup(Startup.read(in, name, rules)).build();
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {
             in.error(
@@ -144,31 +145,22 @@ final class VmFields {
                 .build();
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
-                        .mapToObj(i ->
-                                spec.toBuilder().name(spec.name() + "-" + i).build())
+                        .mapToObj(i -> replica(spec, i))
                         .toList()
                 : List.of(spec);
     }
 
-    private static Extras withPrefix(FieldReader in, Extras extras, String prefix) {
-        List<VolumeMount> volumes = new ArrayList<>();
-        for (VolumeMount volume : extras.volumes()) {
-            String name = prefix + volume.name();
-            if (VolumeMount.wrongName(volume.name()).isEmpty()
-                    && !VolumeMount.wrongName(name).isEmpty()) {
-                in.error("volumes", "with the prefix, " + name + " is invalid: " + VolumeMount.wrongName(name));
-            }
-            volumes.add(new VolumeMount(
-                    name,
-                    volume.path(),
-                    volume.readOnly(),
-                    volume.sizeMib(),
-                    null,
-                    null,
-                    volume.replicated(),
-                    volume.dedup()));
-        }
-        return extras.withVolumes(volumes);
+    /** Each replica gets its own copy of a writable volume. */
+    private static VmSpec replica(VmSpec entry, int number) {
+        return entry.toBuilder()
+                .name(entry.name() + "-" + number)
+                .extras(entry.extras()
+                        .withVolumes(entry.extras().volumes().stream()
+                                .map(volume -> volume.readOnly()
+                                        ? volume
+                                        : volume.named(VolumeMount.shortened(volume.name() + "-" + number)))
+                                .toList()))
+                .build();
     }
 
     /** Replicas that publish a port in host mode cannot share a host. */
@@ -183,7 +175,14 @@ final class VmFields {
     }
 
     /** Rejects a tmpfs that would cover the mount point of a volume, a host directory or the persistent memory. */
-    private static void requireNoneHidden(FieldReader in, Extras extras, GuestSetup guest) {
+    private static void requireNoneHidden(FieldReader in, Extras extras, Workload workload) {
+        GuestSetup guest = workload.guest();
+        workload.secretUses().stream()
+                .filter(use -> use.file() != null && guest.hides(use.file().path()))
+                .forEach(use -> in.error(
+                        "tmpfs",
+                        "this tmpfs would hide the file mounted at "
+                                + use.file().path()));
         if (guest.tmpfs() != null) {
             if (extras.persistentMemory() != null) {
                 guest.tmpfs().keySet().stream()
@@ -198,8 +197,7 @@ final class VmFields {
             Stream.concat(
                             extras.volumes().stream().map(VolumeMount::path),
                             extras.folders().stream().map(FolderMount::path))
-                    .filter(path ->
-                            guest.tmpfs().keySet().stream().anyMatch(tmpfs -> (path + "/").startsWith(tmpfs + "/")))
+                    .filter(guest::hides)
                     .forEach(path ->
                             in.error("tmpfs", "this tmpfs would hide the volume or host directory mounted at " + path));
         }

@@ -58,6 +58,11 @@ public record VmSpec(
         return toBuilder().cpus(other).build();
     }
 
+    /** Returns a copy with another workload. Internal: not part of the supported API. */
+    public VmSpec with(Workload other) {
+        return toBuilder().workload(other).build();
+    }
+
     /** Creates a spec without a restart policy or placement constraints. */
     public VmSpec(
             String name,

@@ -17,12 +17,8 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
     static final Pattern DURABILITY = Pattern.compile("local|replicated");
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
-    /**
-     * Reads the field. Errors are recorded in the reader.
-     *
-     * @param many whether the entry has a {@code count}
-     */
-    static VolumeFields read(FieldReader in, boolean many) {
+    /** Reads the field. Errors are recorded in the reader. */
+    static VolumeFields read(FieldReader in, String prefix) {
         VolumeFields all = new VolumeFields(new ArrayList<>(), new ArrayList<>());
         Set<String> names = new HashSet<>();
         Set<String> paths = new HashSet<>();
@@ -35,13 +31,8 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 path = folder.path();
                 all.folders.add(folder);
             } else {
-                VolumeMount volume = volume(fields);
+                VolumeMount volume = volume(fields, prefix);
                 path = volume.path();
-                if (many && !volume.readOnly()) {
-                    fields.error(
-                            "readOnly",
-                            "replicas can share a volume only read-only: set 'readOnly: true', or remove 'count'");
-                }
                 if (!names.add(volume.name()) && !volume.name().isEmpty()) {
                     fields.error("name", "this VM already mounts volume " + volume.name());
                 }
@@ -65,9 +56,15 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
         return mount;
     }
 
-    private static VolumeMount volume(FieldReader fields) {
+    private static VolumeMount volume(FieldReader fields, String prefix) {
         String name = fields.requiredText("name", ANY, "a volume name");
         note(fields, "name", name.isEmpty() ? "" : VolumeMount.wrongName(name));
+        if (fields.flag("prefix", true) && VolumeMount.wrongName(name).isEmpty()) {
+            name = prefix + name;
+            if (!VolumeMount.wrongName(name).isEmpty()) {
+                fields.error("name", "with the prefix, " + name + " is invalid: " + VolumeMount.wrongName(name));
+            }
+        }
         boolean replicated = fields.text("durability", "local", DURABILITY, "local or replicated")
                 .equals("replicated");
         VolumeMount volume = new VolumeMount(
@@ -78,7 +75,11 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 null,
                 null,
                 replicated ? true : null,
-                fields.flag("dedup", false) ? true : null);
+                fields.flag("dedup", false) ? true : null,
+                fields.flag("populate", false) ? true : null);
+        if (volume.populate() != null && volume.readOnly()) {
+            fields.error("populate", "does not apply to a read-only mount: remove 'populate' or 'readOnly'");
+        }
         if (volume.dedup() != null && volume.readOnly()) {
             fields.error(
                     "dedup", "does not apply to a read-only mount: set 'dedup' on the VM that writes to the volume");

@@ -1,9 +1,11 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.chunk.Blake3;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
@@ -18,6 +20,7 @@ import java.util.regex.Pattern;
  * @param was the volume's name when the guest was saved, if it differs; the guest identifies the disk by it
  * @param replicated true if flushed writes are also stored on other hosts, otherwise null
  * @param dedup true if the writes are deduplicated in the background, otherwise null
+ * @param populate true if an empty volume gets the files that the image has at its path, otherwise null
  */
 public record VolumeMount(
         String name,
@@ -27,7 +30,8 @@ public record VolumeMount(
         String content,
         String was,
         Boolean replicated,
-        Boolean dedup) {
+        Boolean dedup,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean populate) {
     /** The default size of a volume. */
     public static final int DEFAULT_SIZE_MIB = 10 << 10;
 
@@ -49,6 +53,19 @@ public record VolumeMount(
     private static final int MIB_PER_GIB = 1 << 10;
     private static final int SERIAL_DIGITS = 16;
     private static final int SHORT_DIGITS = 8;
+
+    /** Creates a mount that copies no files from the image. */
+    public VolumeMount(
+            String name,
+            String path,
+            boolean readOnly,
+            int sizeMib,
+            String content,
+            String was,
+            Boolean replicated,
+            Boolean dedup) {
+        this(name, path, readOnly, sizeMib, content, was, replicated, dedup, null);
+    }
 
     /** Creates a mount without deduplication. */
     public VolumeMount(
@@ -116,17 +133,17 @@ public record VolumeMount(
 
     /** Returns a copy with another size in MiB. */
     public VolumeMount sized(int mib) {
-        return new VolumeMount(name, path, readOnly, mib, content, was, replicated, dedup);
+        return new VolumeMount(name, path, readOnly, mib, content, was, replicated, dedup, populate);
     }
 
     /** Returns a copy whose initial content is {@code manifest}. */
     public VolumeMount now(String manifest) {
-        return new VolumeMount(name, path, readOnly, sizeMib, manifest, was, replicated, dedup);
+        return new VolumeMount(name, path, readOnly, sizeMib, manifest, was, replicated, dedup, populate);
     }
 
     /** Returns the mount as the user requested it, without saved content or a former name. */
     public VolumeMount asWanted() {
-        return new VolumeMount(name, path, readOnly, sizeMib, null, null, replicated, dedup);
+        return new VolumeMount(name, path, readOnly, sizeMib, null, null, replicated, dedup, populate);
     }
 
     /**
@@ -137,18 +154,46 @@ public record VolumeMount(
         if (readOnly) {
             return this;
         }
-        String both = vm + "." + name;
-        String end =
-                "-" + Blake3.hash(both.getBytes(StandardCharsets.UTF_8)).hex().substring(0, SHORT_DIGITS);
         return new VolumeMount(
-                both.length() <= MAX_NAME ? both : both.substring(0, MAX_NAME - end.length()) + end,
+                shortened(vm + "." + name),
                 path,
                 false,
                 sizeMib,
                 content,
                 was == null ? name : was,
                 replicated,
-                dedup);
+                dedup,
+                populate);
+    }
+
+    /** Returns a name of at most the maximum length. A longer one is cut, and ends with its hash. */
+    static String shortened(String name) {
+        String end =
+                "-" + Blake3.hash(name.getBytes(StandardCharsets.UTF_8)).hex().substring(0, SHORT_DIGITS);
+        return name.length() <= MAX_NAME ? name : name.substring(0, MAX_NAME - end.length()) + end;
+    }
+
+    /** Returns the name of a volume that belongs to a path of a VM. Internal: not part of the supported API. */
+    public static String nameFor(String vm, String path) {
+        String words = path.substring(1).replace('/', '-');
+        String plain = words.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9_.-]", "_");
+        boolean ambiguous = path.contains("-") || !plain.equals(words);
+        return shortened(vm + "." + plain
+                + (ambiguous
+                        ? "-"
+                                + Blake3.hash(path.getBytes(StandardCharsets.UTF_8))
+                                        .hex()
+                                        .substring(0, SHORT_DIGITS)
+                        : ""));
+    }
+
+    VolumeMount named(String other) {
+        return new VolumeMount(other, path, readOnly, sizeMib, content, was, replicated, dedup, populate);
+    }
+
+    /** Returns a copy whose flushed writes are stored on other hosts. Internal: not part of the supported API. */
+    public VolumeMount withReplicas() {
+        return new VolumeMount(name, path, readOnly, sizeMib, content, was, true, dedup, populate);
     }
 
     /** Returns the disk serial number by which the guest finds the volume. It has 20 characters, the virtio limit. */

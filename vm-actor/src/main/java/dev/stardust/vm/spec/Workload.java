@@ -1,10 +1,12 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /**
  * The main command of a VM and its environment, which the guest agent runs. Unset parts come from the image.
@@ -21,6 +23,7 @@ import java.util.Map;
  *     null if unset
  * @param entrypoint for an image, how many leading elements of the command are the entry point; null for none
  * @param setup other guest settings, or null
+ * @param stored the uses of the cluster's secrets, or null. Variables and commands hold their placeholders
  */
 public record Workload(
         List<String> command,
@@ -33,7 +36,8 @@ public record Workload(
         HealthCheck health,
         List<String> args,
         Integer entrypoint,
-        GuestSetup setup) {
+        GuestSetup setup,
+        @JsonInclude(JsonInclude.Include.NON_NULL) List<SecretUse> stored) {
     /** Takes everything from the image. */
     public static final Workload OF_IMAGE = builder().build();
 
@@ -42,6 +46,23 @@ public record Workload(
         variables = Collections.unmodifiableMap(new LinkedHashMap<>(variables));
         secrets = Collections.unmodifiableMap(new LinkedHashMap<>(secrets));
         args = args == null ? null : List.copyOf(args);
+        stored = stored == null || stored.isEmpty() ? null : List.copyOf(stored);
+    }
+
+    /** Creates a workload that uses no secret of the cluster. */
+    public Workload(
+            List<String> command,
+            Map<String, String> variables,
+            String folder,
+            String user,
+            Map<String, String> secrets,
+            boolean terminal,
+            boolean input,
+            HealthCheck health,
+            List<String> args,
+            Integer entrypoint,
+            GuestSetup setup) {
+        this(command, variables, folder, user, secrets, terminal, input, health, args, entrypoint, setup, null);
     }
 
     /** Creates a workload without separate arguments, an entry point or guest settings. */
@@ -71,6 +92,7 @@ public record Workload(
                 .input(input)
                 .health(health == null ? image.health() : health)
                 .setup(GuestSetup.over(setup, image.setup()))
+                .stored(stored)
                 .build();
     }
 
@@ -93,6 +115,25 @@ public record Workload(
     /** Returns a copy with other secrets. */
     public Workload withSecrets(Map<String, String> others) {
         return toBuilder().secrets(others).build();
+    }
+
+    /** Returns the uses of the cluster's secrets, never null. Internal: not part of the supported API. */
+    public List<SecretUse> secretUses() {
+        return stored == null ? List.of() : stored;
+    }
+
+    /** Returns a copy with other versions of the cluster's secrets. Internal: not part of the supported API. */
+    public Workload withVersions(Function<SecretUse, String> version) {
+        return toBuilder()
+                .stored(secretUses().stream()
+                        .map(use -> use.at(version.apply(use)))
+                        .toList())
+                .build();
+    }
+
+    /** Whether the guest gets a secret of a host or of the cluster. */
+    public boolean hasSecrets() {
+        return !secrets.isEmpty() || stored != null;
     }
 
     /** Returns the guest settings, never null. */
@@ -118,7 +159,8 @@ public record Workload(
                 .health(health)
                 .args(args)
                 .entrypoint(entrypoint)
-                .setup(setup);
+                .setup(setup)
+                .stored(stored);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -134,6 +176,7 @@ public record Workload(
         private List<String> args;
         private Integer entrypoint;
         private GuestSetup setup;
+        private List<SecretUse> stored;
 
         private Builder() {}
 
@@ -192,9 +235,25 @@ public record Workload(
             return this;
         }
 
+        public Builder stored(List<SecretUse> value) {
+            stored = value;
+            return this;
+        }
+
         public Workload build() {
             return new Workload(
-                    command, variables, folder, user, secrets, terminal, input, health, args, entrypoint, setup);
+                    command,
+                    variables,
+                    folder,
+                    user,
+                    secrets,
+                    terminal,
+                    input,
+                    health,
+                    args,
+                    entrypoint,
+                    setup,
+                    stored);
         }
     }
 }

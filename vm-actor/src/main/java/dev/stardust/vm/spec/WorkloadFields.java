@@ -10,10 +10,9 @@ import java.util.stream.Stream;
 final class WorkloadFields {
     private static final int MAX_ARGUMENTS = 256;
     private static final int MAX_VARIABLES = 256;
-    private static final int MAX_SECRETS = 32;
     private static final int MAX_TEXT = 4096;
-    private static final int MAX_SECONDS = 3600;
-    private static final int MAX_RETRIES = 100;
+    static final int MAX_SECONDS = 3600;
+    static final int MAX_RETRIES = 10_000;
     private static final int MAX_PORT = 65_535;
 
     private static final int DEFAULT_INTERVAL_S = 10;
@@ -21,8 +20,7 @@ final class WorkloadFields {
     private static final int DEFAULT_RETRIES = 3;
 
     private static final Pattern TEXT = Pattern.compile("[^\\x00]{0," + MAX_TEXT + "}");
-    private static final Pattern VARIABLE = Pattern.compile("[A-Za-z_][A-Za-z0-9_]{0,127}");
-    private static final Pattern SECRET = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._-]{0,63}");
+    private static final Pattern VARIABLE = Pattern.compile("[^=\\s\\p{Cntrl}]{1,128}");
     private static final Pattern PATH = Pattern.compile("/[^\\x00]{0,4000}");
     private static final Pattern USER = Pattern.compile("[A-Za-z0-9_.:-]{1,100}");
 
@@ -33,50 +31,57 @@ final class WorkloadFields {
 
     /** Errors are recorded in the reader. */
     static Workload read(FieldReader in) {
-        return Workload.builder()
+        SecretFields secrets = new SecretFields();
+        Stream.of("command", "env", ARGUMENTS).forEach(field -> secrets.replaceIn(in, field));
+        Workload.Builder workload = Workload.builder()
                 .command(texts(in, "command"))
                 .variables(in.texts(
                         "env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"))
                 .folder(in.text("workdir", null, PATH, "an absolute path in the guest"))
                 .user(in.text("user", null, USER, "a user name or id in the guest"))
-                .secrets(in.texts(
-                        "secrets",
-                        MAX_SECRETS,
-                        SECRET,
-                        PATH,
-                        "expected a secret like 'name: /absolute/path/on/the/host'"))
+                .secrets(secrets.readSecrets(in))
                 .terminal(in.flag("tty", false))
                 .input(in.flag("stdin", false))
-                .health(health(in))
+                .health(health(in, secrets))
                 .args(in.isList(ARGUMENTS) ? texts(in, ARGUMENTS) : null)
-                .setup(SetupFields.read(in))
-                .build();
+                .setup(SetupFields.read(in));
+        secrets.readFiles(in);
+        return workload.stored(secrets.uses()).build();
     }
 
-    private static HealthCheck health(FieldReader in) {
+    private static HealthCheck health(FieldReader in, SecretFields secrets) {
         Node node = in.map("health");
         if (node == null) {
             return null;
         }
         FieldReader health = new FieldReader(in.errors(), in.path("health"), node);
+        secrets.replaceIn(health, "command");
         List<String> command = texts(health, "command");
         int port = health.wholeNumber("port", 0, 1, MAX_PORT);
         boolean heartbeat = health.flag("heartbeat", false);
-        if (command.isEmpty() && !health.has("port") && !heartbeat) {
-            health.error("command", "missing required field: a health check needs 'command', 'port' or 'heartbeat'");
-        } else if (Stream.of(!command.isEmpty(), port > 0, heartbeat)
+        boolean image = health.flag("image", false);
+        if (command.isEmpty() && !health.has("port") && !heartbeat && !image) {
+            health.error(
+                    "command",
+                    "missing required field: a health check needs 'command', 'port', 'heartbeat' or 'image'");
+        } else if (Stream.of(!command.isEmpty(), port > 0, heartbeat, image)
                         .filter(given -> given)
                         .count()
                 > 1) {
             health.error(
-                    port > 0 ? "port" : "heartbeat",
-                    "a health check can have only one of 'command', 'port' and 'heartbeat'");
+                    port > 0 ? "port" : heartbeat ? "heartbeat" : "image",
+                    "a health check can have only one of 'command', 'port', 'heartbeat' and 'image'");
         }
+        int startPeriodS = health.wholeNumber("startPeriodS", 0, 0, MAX_SECONDS);
         HealthCheck check = new HealthCheck(
-                command.isEmpty() ? List.of(HealthCheck.BUILT_IN, "--check", Integer.toString(port)) : command,
-                health.wholeNumber("intervalS", DEFAULT_INTERVAL_S, 1, MAX_SECONDS),
-                health.wholeNumber("timeoutS", DEFAULT_TIMEOUT_S, 1, MAX_SECONDS),
-                health.wholeNumber("retries", DEFAULT_RETRIES, 1, MAX_RETRIES));
+                command.isEmpty() && !image
+                        ? List.of(HealthCheck.BUILT_IN, "--check", Integer.toString(port))
+                        : command,
+                health.wholeNumber("intervalS", image ? 0 : DEFAULT_INTERVAL_S, 1, MAX_SECONDS),
+                health.wholeNumber("timeoutS", image ? 0 : DEFAULT_TIMEOUT_S, 1, MAX_SECONDS),
+                health.wholeNumber("retries", image ? 0 : DEFAULT_RETRIES, 1, MAX_RETRIES),
+                health.has("startPeriodS") ? startPeriodS : null,
+                health.flag("restart", true) ? null : false);
         health.finish();
         return check;
     }

@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.machine.MachineException;
-import dev.stardust.cluster.protocol.Causes;
 import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 import static dev.stardust.vm.worker.WorkerCodec.toTree;
 
@@ -9,8 +7,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.Machine;
+import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
@@ -258,7 +258,8 @@ final class MachineOps implements AutoCloseable {
     private CompletableFuture<Void> destroy(HostedMachine machine) {
         return machine.destroy().whenComplete((done, failure) -> {
             // A machine whose disks cannot be flushed or closed has stopped all the same, and must not block its name.
-            if (failure == null || (Causes.of(failure) instanceof MachineException e && e.getCause() instanceof IOException)) {
+            if (failure == null
+                    || (Causes.of(failure) instanceof MachineException e && e.getCause() instanceof IOException)) {
                 table.remove(machine);
             }
         });

@@ -1,10 +1,10 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.cluster.protocol.Causes;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineException;

@@ -263,8 +263,8 @@ public final class Workers implements AutoCloseable {
                     killIfItHangs(slot, asked);
                     return asked.exceptionallyComposeAsync(failure -> slot.killed ? slot.gone : asked, loop);
                 })
-                .exceptionallyCompose(failure -> forgetIfGone(machine, failure)
-                        .thenCompose(checked -> CompletableFuture.failedStage(failure)))
+                .exceptionallyCompose(failure ->
+                        forgetIfGone(machine, failure).thenCompose(checked -> CompletableFuture.failedStage(failure)))
                 .thenCompose(done -> destroyed(machine));
     }
 
@@ -272,9 +272,12 @@ public final class Workers implements AutoCloseable {
     private CompletionStage<?> forgetIfGone(RemoteMachine machine, Throwable failure) {
         return !RemoteMachine.hasCode(failure, WorkerException.Code.MACHINE)
                 ? CompletableFuture.completedStage(null)
-                : machine.status().handle((status, gone) -> gone).thenCompose(gone ->
-                        gone != null && RemoteMachine.hasCode(gone, WorkerException.Code.NO_SUCH_VM)
-                                ? destroyed(machine) : CompletableFuture.completedStage(null));
+                : machine.status()
+                        .handle((status, gone) -> gone)
+                        .thenCompose(
+                                gone -> gone != null && RemoteMachine.hasCode(gone, WorkerException.Code.NO_SUCH_VM)
+                                        ? destroyed(machine)
+                                        : CompletableFuture.completedStage(null));
     }
 
     private void killIfItHangs(WorkerSlot slot, CompletableFuture<Void> asked) {

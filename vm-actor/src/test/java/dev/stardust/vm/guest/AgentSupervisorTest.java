@@ -288,4 +288,24 @@ class AgentSupervisorTest {
                 List.of(AgentSupervisor.Do.SET_TIME, new AgentSupervisor.Report(new GuestStatus(true, "healthy"))),
                 guest.connected(130_000));
     }
+
+    @Test
+    void failuresCountOnlyAfterTheStartPeriodOrASuccess() {
+        for (boolean succeeds : List.of(false, true)) {
+            AgentSupervisor guest =
+                    new AgentSupervisor(true, false, false, new HealthCheck(List.of("check"), 7, 1, 1, 12, null));
+            guest.begin();
+            guest.connected(0);
+
+            assertTrue(guest.wake(5_000).contains(AgentSupervisor.Do.CHECK_HEALTH));
+            guest.checked(succeeds, 5_000);
+            assertEquals(succeeds ? 12_000 : 10_000, guest.wakeAtMs());
+            guest.wake(guest.wakeAtMs());
+            guest.checked(false, succeeds ? 12_000 : 10_000);
+            assertEquals(succeeds ? "unhealthy" : "starting", guest.view().health());
+            guest.wake(15_000);
+            guest.checked(false, 15_000);
+            assertEquals("unhealthy", guest.view().health());
+        }
+    }
 }

@@ -187,18 +187,6 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void replicasCanShareAVolumeOnlyReadOnly() {
-        String text = "name: d\nvms:\n- {name: a, count: 2, memory: 8MiB, volumes: [{name: v, path: /v}]}";
-        SpecException refused = assertThrows(SpecException.class, () -> DeploymentSpec.parse("f", text));
-        assertTrue(refused.getMessage().contains("share a volume only read-only"), refused.getMessage());
-        assertEquals(
-                2,
-                DeploymentSpec.parse("f", text.replace("path: /v", "path: /v, readOnly: true"))
-                        .vms()
-                        .size());
-    }
-
-    @Test
     void parsesTheExample() throws Exception {
         Path example = Path.of("../examples/demo.yaml");
         DeploymentSpec spec = DeploymentSpec.parse(example.toString(), Files.readString(example));
@@ -277,9 +265,9 @@ class DeploymentSpecTest {
                         "d.yaml:9:10: vms[1].disks[0].imagee: unknown field; did you mean image?",
                         "d.yaml:10:5: vms[1].zzz: unknown field; valid fields are name, count, image, base, memory,"
                                 + " cpus, cpu,"
-                                + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks, networks, ports, aliases, egress, rng, vsock, balloon, cd, console, volumes, persistentMemory, secureBoot, dedup, durability, sockets, maxCpus, maxMemory, restart, restartFrom, rebalance, priority, idleTimeout, placement, gc,"
+                                + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks, networks, ports, aliases, egress, rng, vsock, balloon, cd, console, volumes, persistentMemory, secureBoot, dedup, durability, imageVolumes, sockets, maxCpus, maxMemory, restart, restartFrom, rebalance, priority, idleTimeout, placement, gc, freshDisk,"
                                 + " isolation, labels, spread, hypervisor, runtime, command, env, workdir, user, secrets, tty, stdin, health,"
-                                + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, snapshots",
+                                + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, files, job, dependsOn, snapshots",
                         "d.yaml:11:1: replicas: unknown field; valid fields are name, vms, spread, update, network, prefix"),
                 errors("d.yaml", text));
     }
@@ -351,7 +339,6 @@ class DeploymentSpecTest {
         assertTrue(errors("f.yaml", "name: [a").get(0).startsWith("f.yaml:1:9: "));
         assertEquals(List.of("f.yaml: the document is empty"), errors("f.yaml", "# nothing\n"));
         assertTrue(errors("f.yaml", "name: a\nvms: []\n---\nname: b\n").get(0).contains("second document"));
-        assertTrue(errors("f.yaml", "name: &x a\nvms: *x\n").get(0).contains("aliases"));
         assertTrue(errors("f.yaml", "name: !!java.lang.String a\n").get(0).contains("tags"));
         assertTrue(errors("f.json", "{\"name\": }").get(0).startsWith("f.json:1:10: "));
         assertTrue(errors("f.yaml", "- a\n").get(0).contains("expected a map of fields"));

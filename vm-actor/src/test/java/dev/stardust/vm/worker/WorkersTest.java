@@ -88,7 +88,9 @@ class WorkersTest {
         workers = open(settings(50));
         RemoteMachine a = await(workers.create(spec("a", 1, "unflushed"), false));
 
-        assertTrue(assertThrows(Exception.class, () -> await(a.destroy())).getMessage().contains("cannot flush"));
+        assertTrue(assertThrows(Exception.class, () -> await(a.destroy()))
+                .getMessage()
+                .contains("cannot flush"));
 
         assertEquals(Set.of(), names());
         assertEquals("a", create("a").name());

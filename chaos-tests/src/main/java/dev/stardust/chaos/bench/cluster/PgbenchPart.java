@@ -78,7 +78,10 @@ public final class PgbenchPart {
 
     private void fillDatabase(String vm) {
         shell(vm, "timeout 600 sh -c 'until pg_isready -q -h /tmp -U postgres; do sleep 1; done'");
-        shell(vm, "PGDATABASE=postgres pgbench -h /tmp -U postgres -i -I dtGvp -s " + SCALE + " && psql -h /tmp -U postgres -c checkpoint");
+        shell(
+                vm,
+                "PGDATABASE=postgres pgbench -h /tmp -U postgres -i -I dtGvp -s " + SCALE
+                        + " && psql -h /tmp -U postgres -c checkpoint");
     }
 
     private void compare(int rounds, int seconds, Report report) {

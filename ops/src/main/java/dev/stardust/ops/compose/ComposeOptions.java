@@ -1,0 +1,27 @@
+package dev.stardust.ops.compose;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+
+/**
+ * The files and options from which a Compose project is read.
+ *
+ * @param files as the user typed them, in the order of their precedence from low to high
+ * @param directory the working directory
+ * @param environment the caller's environment variables
+ * @param envFiles files of variables; empty for the project's {@code .env}
+ * @param name the project's name, or null
+ * @param container whether the services run as containers instead of VMs
+ * @param reader returns the text of a file, whose path may be relative to {@code directory}
+ */
+public record ComposeOptions(
+        List<Path> files,
+        Path directory,
+        Map<String, String> environment,
+        List<Path> envFiles,
+        List<String> profiles,
+        String name,
+        boolean container,
+        Function<Path, String> reader) {}

@@ -1,0 +1,235 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.vm.spec.EditDistance;
+import dev.stardust.vm.spec.NodeParser;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+
+/** A Compose project after interpolation, {@code extends}, overrides, profiles and {@code env_file}. */
+final class Project {
+    private static final int MAX_EXTENDS_DEPTH = 50;
+    private static final int MAX_COPIED_VALUES = 500_000;
+    private static final String PROJECT_NAME = "COMPOSE_PROJECT_NAME";
+
+    final Findings findings = new Findings();
+
+    /** The directory of the first file. */
+    final Path directory;
+
+    final String name;
+    final Value root;
+
+    private final ComposeOptions options;
+    private final Interpolation interpolation = new Interpolation(findings);
+    private final Map<String, String> variables = new HashMap<>();
+
+    /** The files that {@code extends} names. */
+    private final Map<Path, Value> extended = new HashMap<>();
+
+    private long copiedValues;
+
+    /** Throws {@link SpecException} for an invalid project. */
+    Project(ComposeOptions options) {
+        this.options = options;
+        directory = absolute(options.files().get(0)).getParent();
+        readVariables();
+        List<Value> files = options.files().stream().map(this::parse).toList();
+        name = name(files);
+        variables.put(PROJECT_NAME, name);
+        files.forEach(file -> prepare(file, directory));
+        Value all = null;
+        for (Value file : files) {
+            List.copyOf(file.get("services").map().keySet())
+                    .forEach(service -> extend(file, service, new ArrayList<>()));
+            all = Overrides.ofFile(all, file);
+            Overrides.finish(all);
+            all.get("services").map().values().forEach(LongForms::cleanTargets);
+        }
+        root = all;
+        selectServices();
+        services().values().forEach(this::readEnvironment);
+    }
+
+    Map<String, Value> services() {
+        return root.get("services").map();
+    }
+
+    /** Returns a variable of the caller or of {@code .env}, or null. */
+    String variable(String key) {
+        return variables.get(key);
+    }
+
+    private Path absolute(Path file) {
+        return options.directory().resolve(file).toAbsolutePath().normalize();
+    }
+
+    /** Returns a path for messages. */
+    String shown(Path file) {
+        Path here = absolute(Path.of(""));
+        return (file.startsWith(here) && !file.equals(here) ? here.relativize(file) : file).toString();
+    }
+
+    private void readVariables() {
+        Path usual = directory.resolve(".env");
+        Map<String, Value> read = new HashMap<>();
+        for (Path file :
+                options.envFiles().isEmpty() && Files.isRegularFile(usual) ? List.of(usual) : options.envFiles()) {
+            EnvFile.read(shown(file), options.reader().apply(file), interpolation, options.environment()::get, read);
+        }
+        read.forEach((key, value) -> variables.put(key, value.text));
+        variables.putAll(options.environment());
+    }
+
+    private Value parse(Path file) {
+        return Value.of(NodeParser.parseCompose(shown(file), options.reader().apply(file)));
+    }
+
+    private String name(List<Value> files) {
+        String chosen = options.name() != null ? options.name() : variables.getOrDefault(PROJECT_NAME, "");
+        for (int i = files.size() - 1; i >= 0 && chosen.isEmpty(); i--) {
+            Value named = files.get(i).get("name");
+            chosen = interpolation.expand(named.string(""), named.at, variables::get);
+        }
+        String plain = (chosen.isEmpty() ? String.valueOf(directory.getFileName()) : chosen)
+                .toLowerCase(Locale.ROOT)
+                .replaceAll("[^a-z0-9_-]", "")
+                .replaceFirst("^[_-]+", "");
+        if (plain.isEmpty()) {
+            throw files.get(0).error("the project has no usable name: set 'name' in the file, or pass --name");
+        }
+        return plain;
+    }
+
+    private void prepare(Value file, Path base) {
+        interpolation.apply(file, variables::get);
+        new LongForms(base, variables.get("HOME")).apply(file);
+    }
+
+    /** Replaces a service by its merger with the one that it extends, and returns it. */
+    private Value extend(Value file, String key, List<Value> chain) {
+        Value service = file.get("services").get(key);
+        if (!service.has("extends")) {
+            return service;
+        }
+        Value reference = service.get("extends");
+        if (chain.contains(service) || chain.size() > MAX_EXTENDS_DEPTH) {
+            throw reference.error(
+                    "'extends' forms a cycle, or a chain of more than " + MAX_EXTENDS_DEPTH + " services");
+        }
+        chain.add(service);
+        Value other = reference.has("file") ? extendedFile(reference.get("file")) : file;
+        String baseName = reference.get("service").string();
+        if (!other.get("services").has(baseName)) {
+            throw reference.error("cannot extend " + baseName + ": " + other.at.file() + " has no such service");
+        }
+        Value base = extend(other, baseName, chain).copy();
+        copiedValues += base.tree().count();
+        if (copiedValues > MAX_COPIED_VALUES) {
+            throw reference.error("'extends' copies more than " + MAX_COPIED_VALUES + " values: split the project");
+        }
+        Overrides.finish(base);
+        service.entries.remove("extends");
+        Value merged = Overrides.ofService(base, service);
+        file.get("services").put(key, merged);
+        return merged;
+    }
+
+    private Value extendedFile(Value path) {
+        return extended.computeIfAbsent(existing(path), file -> {
+            Value parsed = parse(file);
+            prepare(parsed, file.getParent());
+            return parsed;
+        });
+    }
+
+    /** Returns the regular file that a value names. */
+    Path existing(Value path) {
+        Path file = Path.of(path.string());
+        if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
+            throw path.error("cannot read the file " + shown(file) + ": check its path and permissions");
+        }
+        return file;
+    }
+
+    private void selectServices() {
+        Set<String> active = new HashSet<>(
+                options.profiles().isEmpty()
+                        ? List.of(variables.getOrDefault("COMPOSE_PROFILES", "").split("\\s*,\\s*", -1))
+                        : options.profiles());
+        Set<String> all = new HashSet<>(services().keySet());
+        if (!all.isEmpty() && !active.contains("*")) {
+            services()
+                    .values()
+                    .removeIf(service -> !service.get("profiles").list().isEmpty()
+                            && service.get("profiles")
+                                    .children()
+                                    .map(Value::string)
+                                    .noneMatch(active::contains));
+        }
+        if (services().isEmpty()) {
+            throw root.get("services")
+                    .error(
+                            all.isEmpty()
+                                    ? "the file has no services"
+                                    : "every service belongs to a profile: choose one with --profile");
+        }
+        for (Value service : services().values()) {
+            Value needs = service.has("depends_on") ? service.get("depends_on") : service.newMap();
+            service.get("links")
+                    .list()
+                    .forEach(link -> needs.entries.putIfAbsent(
+                            link.string().split(":", 2)[0], link.newMap().put("condition", "service_started")));
+            needs.map().forEach((other, need) -> {
+                if (!services().containsKey(other) && need.get("required").flag(true)) {
+                    throw need.error(
+                            all.contains(other)
+                                    ? "the service " + other
+                                            + " belongs to a profile that is not active: choose it with --profile"
+                                    : "there is no service " + other + EditDistance.hint(other, all));
+                }
+            });
+            service.put("depends_on", needs);
+        }
+    }
+
+    /** Merges the files of variables into {@code environment}, and fills in the variables that have no value. */
+    private void readEnvironment(Value service) {
+        Map<String, Value> own = new LinkedHashMap<>(service.get("environment").map());
+        own.replaceAll((key, value) -> value.isNull() ? inherited(key, value) : value.newPart(value.string()));
+        Value all = service.has("environment") ? service.get("environment").newMap() : service.newMap();
+        for (Value file : service.get("env_file").map().values()) {
+            if (file.has("format")) {
+                throw file.error(
+                        "the format of an env_file cannot be chosen: remove 'format', and put its values in single quotes");
+            }
+            if (file.get("required").flag(true) || Files.exists(Path.of(file.get("path").text))) {
+                Path path = existing(file.get("path"));
+                EnvFile.read(
+                        shown(path),
+                        options.reader().apply(path),
+                        interpolation,
+                        key -> variables.containsKey(key) || !own.containsKey(key)
+                                ? variables.get(key)
+                                : own.get(key).text,
+                        all.entries);
+            }
+        }
+        all.entries.putAll(own);
+        service.put("environment", all).entries.remove("env_file");
+    }
+
+    /** Returns a variable of the caller, which is a null value if it is not set. */
+    Value inherited(String key, Value place) {
+        Value value = place.newScalar(variables.get(key));
+        value.template = "";
+        return value;
+    }
+}

@@ -1,0 +1,387 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.chunk.oci.Reference;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.build.ImageBuild;
+import dev.stardust.vm.spec.VmSpec;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Translates one service into an entry of a deployment file. */
+final class ServiceEntry {
+    /** PostgreSQL, Node.js and a JVM start in this. A guest uses host memory only for the pages that it touches. */
+    private static final int DEFAULT_MEMORY_MIB = 1024;
+
+    /** A VM's kernel and agent need this besides the limit of the service. */
+    private static final int KERNEL_MIB = 96;
+
+    private static final int LEAST_VM_MIB = 128;
+    private static final int LEAST_CONTAINER_MIB = 8;
+    private static final int DOCKER_CHECK_S = 30;
+    private static final int MAX_CHECK_S = 3_600;
+    private static final Map<String, String> CONDITIONS = Map.of(
+            "service_started", "started", "service_healthy", "healthy", "service_completed_successfully", "completed");
+
+    private final Translation translation;
+    private final Findings findings;
+    private final String name;
+    private final String path;
+    private final Value service;
+    private final boolean job;
+    private final Value vm;
+
+    /** @param job whether another service waits for this one to complete */
+    ServiceEntry(Translation translation, String name, boolean job) {
+        this.translation = translation;
+        this.name = name;
+        this.job = job;
+        findings = translation.project.findings;
+        path = "services." + name;
+        service = translation.project.services().get(name);
+        vm = service.newMap().put("name", translation.entries.get(name));
+    }
+
+    /** Returns a null value for a service that does not set the number of its replicas. */
+    static Value replicas(Value service) {
+        Value scale = service.get("scale");
+        return service.get("deploy").has("replicas") ? service.get("deploy").get("replicas") : scale;
+    }
+
+    Value translate(ServiceNetworks networks, ServiceMounts mounts) {
+        Stream.<Runnable>of(
+                        this::image,
+                        this::size,
+                        this::command,
+                        this::settings,
+                        this::restart,
+                        this::dependencies,
+                        this::health,
+                        () -> networks.addTo(vm, name),
+                        () -> mounts.addTo(vm, name),
+                        () -> Translation.extend(vm, service))
+                .forEach(step -> findings.attempt(path, step));
+        findings.attempt(path, () -> {
+            storeVariables();
+            reportLimits();
+            service.get("profiles");
+            UnusedKeys.report(
+                    findings,
+                    "service",
+                    path,
+                    service,
+                    "build",
+                    "healthcheck",
+                    "deploy",
+                    "deploy.resources",
+                    "deploy.resources.limits",
+                    "deploy.restart_policy");
+        });
+        return vm;
+    }
+
+    private void image() {
+        Value image = service.get("image");
+        Value policy = service.get("pull_policy");
+        String chosen = policy.string("missing").replace("if_not_present", "missing");
+        if (!chosen.matches("missing|always|never|build")) {
+            findings.warn(policy.at, path + ".pull_policy", "has no effect: use always, missing, never or build");
+            chosen = "missing";
+        }
+        requireLinux();
+        if (image.isNull() && !service.has("build")) {
+            throw service.error("a service needs 'image' or 'build'");
+        }
+        Value inCluster;
+        try {
+            inCluster = image.newScalar(
+                    image.isNull()
+                            ? translation.name + "-" + vm.get("name").text
+                            : Reference.parse(image.string(), "docker.io").imageName());
+        } catch (ClusterException e) {
+            throw image.error(e.getMessage());
+        }
+        translation.images.add(new ServiceImage(
+                name,
+                image.string(null),
+                service.has("build") ? build(service.get("build")) : null,
+                chosen,
+                inCluster));
+        vm.put("image", inCluster).put("freshDisk", true).put("runtime", translation.container ? "container" : null);
+    }
+
+    private void requireLinux() {
+        Value platform = service.get("platform");
+        Value runtime = service.get("runtime");
+        if (!platform.string("linux").matches("linux(/(amd64|x86_64)(/v[1-4])?)?")) {
+            findings.refuse(
+                    platform.at,
+                    path + ".platform",
+                    "this cannot work in Stardust: it runs linux/amd64 images. Use such an image");
+        }
+        if (!runtime.string("runc").matches("runc|crun")) {
+            findings.refuse(
+                    runtime.at,
+                    path + ".runtime",
+                    "this cannot work in Stardust: it has its own runtimes. Use an image that runs without this one");
+        }
+    }
+
+    private ImageBuild build(Value build) {
+        List<String> options = new ArrayList<>();
+        build.get("args").map().forEach((key, value) -> Optional.ofNullable(
+                        value.string(translation.project.variable(key)))
+                .ifPresent(text -> options.add("--build-arg=" + key + "=" + text)));
+        build.get("labels").map().forEach((key, value) -> options.add("--label=" + key + "=" + value.string("")));
+        Stream.of("target", "network")
+                .filter(build::has)
+                .forEach(key -> options.add("--" + key + "=" + build.get(key).string()));
+        Stream.of("no_cache", "pull")
+                .filter(key -> build.get(key).flag(false))
+                .forEach(key -> options.add("--" + key.replace('_', '-')));
+        return new ImageBuild(
+                build.get("context").string(translation.project.directory.toString()),
+                build.get("dockerfile").string(null),
+                build.get("dockerfile_inline").string(null),
+                options);
+    }
+
+    private void size() {
+        Value deploy = service.get("deploy");
+        if (!deploy.get("mode").string("replicated").equals("replicated")) {
+            findings.refuse(
+                    deploy.get("mode").at,
+                    path + ".deploy.mode",
+                    "this cannot work in Stardust: set 'replicas', and 'x-stardust: {placement: {apart: true}}' for one on each host");
+        }
+        Value replicas = replicas(service);
+        if (!replicas.isNull()) {
+            vm.put("count", replicas.newScalar(replicas.number(1))).put("spread", true);
+        }
+        Value limits = deploy.get("resources").get("limits");
+        Value memory = either(limits.get("memory"), service.get("mem_limit"));
+        Value cpus = either(limits.get("cpus"), service.get("cpus"));
+        int limit = Quantities.mib(memory);
+        int mib = limit == 0
+                ? DEFAULT_MEMORY_MIB
+                : translation.container
+                        ? Math.max(limit, LEAST_CONTAINER_MIB)
+                        : Math.max(limit + KERNEL_MIB, LEAST_VM_MIB);
+        vm.put("memory", memory.newScalar(mib + "MiB"))
+                .put("cpus", cpus.newScalar(Quantities.cpus(cpus) == 0 ? null : Quantities.cpus(cpus)));
+    }
+
+    private static Value either(Value first, Value second) {
+        return first.isNull() ? second : first;
+    }
+
+    /** An entry point replaces the image's arguments too, as {@code command} does in a deployment file. */
+    private void command() {
+        Value entrypoint = service.get("entrypoint");
+        Value command = service.get("command");
+        if (entrypoint.isNull()) {
+            vm.put("args", command.isNull() ? null : words(command, command.children()));
+        } else {
+            Value all = words(
+                    entrypoint,
+                    Stream.concat(
+                            entrypoint.list().stream()
+                                    .dropWhile(word -> word.string().isEmpty()),
+                            command.list().stream()));
+            if (all.items.isEmpty()) {
+                throw entrypoint.error("an empty 'entrypoint' needs a 'command'");
+            }
+            vm.put("command", all);
+        }
+        Value environment = service.get("environment");
+        Value variables = environment.newMap();
+        environment.map().forEach(variables::put);
+        vm.put("env", variables.entries.isEmpty() ? null : variables);
+    }
+
+    private static Value words(Value place, Stream<Value> words) {
+        return place.newList(words.map(word -> word.newPart(word.string())).toList());
+    }
+
+    private void settings() {
+        Map.of("working_dir", "workdir", "user", "user", "hostname", "hostname", "stop_signal", "stopSignal")
+                .entrySet()
+                .stream()
+                .sorted(Map.Entry.comparingByKey())
+                .filter(names -> !service.get(names.getKey()).string("").isEmpty())
+                .forEach(names -> vm.put(
+                        names.getValue(), service.get(names.getKey()).newScalar(service.get(names.getKey()).text)));
+        vm.put("tty", service.get("tty").flag(false) ? true : null)
+                .put("stdin", service.get("stdin_open").flag(false) ? true : null)
+                .put("readOnly", service.get("read_only").flag(false) ? true : null);
+        Value grace = service.get("stop_grace_period");
+        vm.put("stopTimeoutS", grace.isNull() ? null : grace.newScalar(Quantities.seconds(grace)));
+        Value hosts = service.get("extra_hosts").newMap();
+        service.get("extra_hosts")
+                .map()
+                .forEach((host, address) ->
+                        hosts.put(host, address.newScalar(address.string().replaceAll("[\\[\\]]", ""))));
+        Value labels = service.get("labels").newMap();
+        service.get("labels").map().forEach((key, value) -> {
+            if (VmSpec.areValidLabels(Map.of(key, value.string("")))) {
+                labels.put(key, value.newScalar(value.string("")));
+            } else {
+                findings.warn(
+                        value.at,
+                        path + ".labels",
+                        "this label is left out: its value must be one line of at most 255 characters");
+            }
+        });
+        vm.put("hosts", hosts.entries.isEmpty() ? null : hosts).put("labels", labels.entries.isEmpty() ? null : labels);
+    }
+
+    private void restart() {
+        Value restart = service.get("restart");
+        Value policy = service.get("deploy").get("restart_policy");
+        String chosen = restart.string("no").replaceFirst("^false$", "no");
+        if (!policy.isNull()) {
+            int attempts = policy.get("max_attempts").number(0);
+            chosen = switch (policy.get("condition").string("any")) {
+                case "none" -> "no";
+                case "any" -> "always";
+                case "on-failure" -> "on-failure" + (attempts == 0 ? "" : ":" + attempts);
+                default -> throw policy.get("condition").error("expected none, on-failure or any");
+            };
+        }
+        if (job && chosen.equals("on-failure")) {
+            chosen += ":5";
+            findings.warn(
+                    restart.at,
+                    path + ".restart",
+                    "other services wait for this one to complete, so it is restarted at most 5 times");
+        }
+        vm.put("job", job ? true : null).put("restart", chosen.equals("no") ? null : restart.newScalar(chosen));
+    }
+
+    private void dependencies() {
+        Value needs = service.get("depends_on").newMap();
+        service.get("depends_on").map().forEach((other, need) -> {
+            String condition = CONDITIONS.get(need.get("condition").string("service_started"));
+            if (condition == null) {
+                throw need.error(
+                        "expected the condition service_started, service_healthy or service_completed_successfully");
+            }
+            if (translation.entries.containsKey(other)) {
+                needs.put(translation.entries.get(other), need.newScalar(condition));
+            }
+            need.get("required");
+            UnusedKeys.report(findings, "dependency", path + ".depends_on." + other, need);
+        });
+        vm.put("dependsOn", needs.entries.isEmpty() ? null : needs);
+    }
+
+    /** Without a test of its own, a service has its image's. Docker does not restart an unhealthy service. */
+    private void health() {
+        Value check = service.get("healthcheck");
+        List<Value> test = check.get("test").list();
+        String form = test.isEmpty() ? "" : test.get(0).string();
+        Value health = check.newMap();
+        if (form.equals("CMD") && test.size() > 1) {
+            health.put("command", words(check.get("test"), test.stream().skip(1)));
+        } else if (form.equals("CMD-SHELL") && test.size() > 1) {
+            health.put(
+                    "command",
+                    words(
+                            check.get("test"),
+                            Stream.concat(
+                                    Stream.of(check.newScalar("/bin/sh"), check.newScalar("-c")),
+                                    test.stream().skip(1))));
+        } else if (!form.isEmpty() && !form.equals("NONE")) {
+            throw check.get("test").error("expected a string, or a list of CMD or CMD-SHELL and the command");
+        }
+        Integer usual = test.isEmpty() ? null : DOCKER_CHECK_S;
+        int failures = check.get("retries").number(0);
+        health.put("image", test.isEmpty() ? true : null)
+                .put("intervalS", seconds(check.get("interval"), usual))
+                .put("timeoutS", seconds(check.get("timeout"), usual))
+                .put("retries", failures == 0 ? null : failures)
+                .put("startPeriodS", seconds(check.get("start_period"), null))
+                .put("restart", false);
+        boolean own = Stream.of("command", "port", "heartbeat")
+                .anyMatch(service.get("x-stardust").get("health")::has);
+        vm.put("health", check.get("disable").flag(false) || form.equals("NONE") || own ? null : health);
+    }
+
+    private static Integer seconds(Value duration, Integer otherwise) {
+        int seconds = Quantities.seconds(duration);
+        return seconds == 0 ? otherwise : Integer.valueOf(Math.min(seconds, MAX_CHECK_S));
+    }
+
+    /** Replaces each value and argument that came from a variable by a reference to a secret. */
+    private void storeVariables() {
+        if (vm.get("env").entries != null) {
+            vm.get("env").entries.replaceAll((key, value) -> storedIfExternal("env." + key, value));
+        }
+        Map.of(
+                        "command",
+                        vm.get("command"),
+                        "args",
+                        vm.get("args"),
+                        "health",
+                        vm.get("health").get("command"))
+                .entrySet()
+                .stream()
+                .sorted(Map.Entry.comparingByKey())
+                .forEach(field -> {
+                    List<Value> words = field.getValue().items;
+                    for (int i = 0; words != null && i < words.size(); i++) {
+                        words.set(i, storedIfExternal(field.getKey() + "." + (i + 1), words.get(i)));
+                    }
+                });
+    }
+
+    private Value storedIfExternal(String key, Value value) {
+        return value.template == null || value.text.isEmpty()
+                ? value
+                : value.newMap().put("secret", translation.stored(vm.get("name").text + "." + key, value));
+    }
+
+    private void reportLimits() {
+        Value folder = vm.get("volumes")
+                .children()
+                .filter(mount -> mount.has("folder"))
+                .findFirst()
+                .orElse(null);
+        if (folder != null) {
+            translation.limits.add(name + " cannot migrate or fail over: the directory "
+                    + translation.project.shown(Path.of(folder.get("folder").string()))
+                    + " pins it to this host. To let it move, mount a volume instead: '" + vm.get("name").text
+                    + "-data:" + folder.get("path").text
+                    + "', with '" + vm.get("name").text + "-data:' under the top-level 'volumes'"
+                    + (folder.has("readOnly") ? "" : ". If it only reads the directory, add ':ro' to have it copied"));
+            return;
+        }
+        if (job) {
+            return;
+        }
+        if (vm.get("runtime").string("").equals("container")) {
+            translation.limits.add(name + " cannot migrate live: it is a container, so a move restarts it");
+        }
+        if (vm.get("restart").string("no").matches("no|never")) {
+            translation.limits.add(name + " cannot fail over: it has no restart policy. Add 'restart: unless-stopped'");
+        } else if (vm.get("restartFrom").string("").equals("host")) {
+            translation.limits.add(name + " cannot fail over: it has 'restartFrom: host'");
+        } else {
+            Stream.concat(
+                            vm.get("volumes")
+                                    .children()
+                                    .filter(mount ->
+                                            !mount.get("durability").string("").equals("replicated"))
+                                    .map(mount -> "its volume " + mount.get("name").text + " is"),
+                            Stream.of("the volumes of its image are")
+                                    .filter(text ->
+                                            vm.get("imageVolumes").string("").equals("local")))
+                    .findFirst()
+                    .ifPresent(
+                            what -> translation.limits.add(name + " cannot fail over unless " + what + " replicated"));
+        }
+    }
+}

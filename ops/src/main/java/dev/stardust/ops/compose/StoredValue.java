@@ -1,0 +1,48 @@
+package dev.stardust.ops.compose;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** A value that a translated file refers to as a secret, and that must be stored in the cluster before the deploy. */
+public final class StoredValue {
+    /** Reads the value, which is large for some files. */
+    @FunctionalInterface
+    interface Content {
+        byte[] read() throws IOException;
+    }
+
+    private final String name;
+    private final boolean directory;
+    private final Content content;
+    private final List<Value> references = new ArrayList<>();
+
+    StoredValue(String name, boolean directory, Content content) {
+        this.name = name;
+        this.directory = directory;
+        this.content = content;
+    }
+
+    public String name() {
+        return name;
+    }
+
+    public boolean directory() {
+        return directory;
+    }
+
+    public byte[] read() throws IOException {
+        return content.read();
+    }
+
+    Value reference(Value place) {
+        Value reference = place.newScalar(name);
+        references.add(reference);
+        return reference;
+    }
+
+    /** Makes the translated file name this version of the secret. */
+    public void storedAs(String version) {
+        references.forEach(reference -> reference.text = name + "@" + version);
+    }
+}

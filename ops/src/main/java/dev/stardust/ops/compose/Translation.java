@@ -1,0 +1,216 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Node;
+import dev.stardust.vm.spec.NodeParser;
+import dev.stardust.vm.spec.SpecError;
+import dev.stardust.vm.spec.SpecException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.yaml.snakeyaml.DumperOptions;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.nodes.Tag;
+import org.yaml.snakeyaml.representer.Representer;
+
+/** A Compose project as a deployment file, with the images, values and directories that the file needs. */
+public final class Translation {
+    /** Leaves space for a service's name in the name of a VM. */
+    private static final int MAX_PROJECT = 24;
+
+    private static final int MAX_NAME = 40;
+    private static final int REPLICA_SUFFIX = 5;
+    private static final Pattern MENTIONS_SERVICES = Pattern.compile("(services|include)[\"']?\\s*:");
+
+    final Project project;
+    final boolean container;
+    final String name;
+    final List<ServiceImage> images = new ArrayList<>();
+    final List<String> limits = new ArrayList<>();
+    final Set<Path> directories = new TreeSet<>();
+    final Set<String> externalVolumes = new TreeSet<>();
+
+    /** The entry of each service that has at least one replica. */
+    final Map<String, String> entries = new LinkedHashMap<>();
+
+    private final Map<String, StoredValue> values = new LinkedHashMap<>();
+    private final Value document;
+
+    private Translation(ComposeOptions options) {
+        project = new Project(options);
+        container = options.container();
+        name = Names.of(project.name, List.of(), Names.NOT_OF_NAMES, MAX_PROJECT);
+        Value root = project.root;
+        root.tree().forEach(value -> value.used = false);
+        project.services()
+                .forEach((service, definition) ->
+                        project.findings.attempt("services." + service, () -> addEntry(service, definition)));
+        ServiceNetworks networks = new ServiceNetworks(this);
+        ServiceMounts mounts = new ServiceMounts(this);
+        Set<String> jobs = new HashSet<>();
+        project.services()
+                .values()
+                .forEach(service -> service.get("depends_on").map().forEach((other, need) -> {
+                    if (need.get("condition").string("").equals("service_completed_successfully")) {
+                        jobs.add(other);
+                    }
+                }));
+        List<Value> vms = entries.keySet().stream()
+                .map(service -> new ServiceEntry(this, service, jobs.contains(service)).translate(networks, mounts))
+                .toList();
+        document = root.newMap().put("name", name).put("prefix", true);
+        extend(document, root);
+        document.put("vms", root.get("services").newList(vms));
+        List.of("name", "networks", "volumes", "secrets", "configs").forEach(root::get);
+        UnusedKeys.report(project.findings, "project", "", root);
+        project.findings.throwIfRefused();
+        validate();
+    }
+
+    /** Fails with USAGE, and lists the problems that keep the project from being deployed. */
+    public static Translation of(ComposeOptions options) {
+        return reporting(() -> new Translation(options));
+    }
+
+    private static <T> T reporting(Supplier<T> step) {
+        try {
+            return step.get();
+        } catch (SpecException e) {
+            throw new ClusterException(ErrorCode.USAGE, e.getMessage().replaceAll("[\\p{Cc}&&[^\\n]]", "?"));
+        }
+    }
+
+    /** Returns whether a text is a Compose file, and not a deployment file. Fails with USAGE if it may be one, but cannot be parsed. */
+    public static boolean isCompose(String file, String text) {
+        if (!MENTIONS_SERVICES.matcher(text).find()
+                || !(reporting(() -> NodeParser.parseCompose(file, text)) instanceof Node.MapNode map)) {
+            return false;
+        }
+        List<String> keys = map.entries().stream().map(Node.Entry::key).toList();
+        return !keys.contains("vms") && (keys.contains("services") || keys.contains("include"));
+    }
+
+    private void addEntry(String service, Value definition) {
+        Value replicas = ServiceEntry.replicas(definition);
+        if (replicas.number(1) == 0) {
+            project.findings.warn(replicas.at, "services." + service, "has no replicas, so it is not deployed");
+        } else {
+            entries.put(
+                    service,
+                    Names.of(
+                            service,
+                            project.services().keySet(),
+                            Names.NOT_OF_NAMES,
+                            MAX_NAME - name.length() - 1 - (replicas.isNull() ? 0 : REPLICA_SUFFIX)));
+        }
+    }
+
+    /** Copies the fields under a definition's {@code x-stardust}. Maps are merged, and all else is replaced. */
+    static void extend(Value target, Value definition) {
+        definition.get("x-stardust").map().forEach((key, value) -> {
+            Value own = value.copy();
+            own.tree().filter(each -> each.text != null).forEach(Value::retype);
+            if (own.entries != null && target.has(key) && target.get(key).entries != null) {
+                target.get(key).entries.putAll(own.entries);
+            } else {
+                target.put(key, own);
+            }
+        });
+    }
+
+    /** The errors have their positions in the Compose files, and name services instead of entries. */
+    private void validate() {
+        try {
+            DeploymentSpec.of(document.toNode());
+        } catch (SpecException e) {
+            List<String> services = List.copyOf(entries.keySet());
+            Pattern entry = Pattern.compile("vms\\[([0-9]+)]\\.?");
+            throw new SpecException(e.errors().stream()
+                    .map(error -> new SpecError(
+                            error.file(),
+                            error.line(),
+                            error.column(),
+                            entry.matcher(error.path())
+                                    .replaceAll(index -> Matcher.quoteReplacement(
+                                            "services." + services.get(Integer.parseInt(index.group(1))) + ", field ")),
+                            entry.matcher(error.message())
+                                    .replaceAll(index -> Matcher.quoteReplacement(
+                                            "the service " + services.get(Integer.parseInt(index.group(1))) + " in "))))
+                    .toList());
+        }
+    }
+
+    /** Returns a reference to a value that is stored as a secret of this project. */
+    Value stored(String key, Value place, boolean directory, StoredValue.Content content) {
+        return values.computeIfAbsent(
+                        Names.ofSecret(name + "." + key), secret -> new StoredValue(secret, directory, content))
+                .reference(place);
+    }
+
+    Value stored(String key, Value text) {
+        byte[] bytes = text.string().getBytes(StandardCharsets.UTF_8);
+        return stored(key, text, false, () -> bytes);
+    }
+
+    /** Returns the deployment file as it is now, with the images' names and the values' versions so far. */
+    public String text() {
+        DumperOptions style = new DumperOptions();
+        style.setDefaultFlowStyle(DumperOptions.FlowStyle.BLOCK);
+        style.setSplitLines(false);
+        style.setIndicatorIndent(2);
+        style.setIndentWithIndicator(true);
+        style.setNonPrintableStyle(DumperOptions.NonPrintableStyle.ESCAPE);
+        return new Yaml(
+                        new Representer(style) {
+                            @Override
+                            protected org.yaml.snakeyaml.nodes.Node representScalar(
+                                    Tag tag, String text, DumperOptions.ScalarStyle chosen) {
+                                // The other styles change some line breaks.
+                                boolean simple = text.chars().allMatch(c -> c >= ' ' && c <= '~');
+                                return super.representScalar(
+                                        tag, text, simple ? chosen : DumperOptions.ScalarStyle.DOUBLE_QUOTED);
+                            }
+                        },
+                        style)
+                .dump(document.plain());
+    }
+
+    public Collection<StoredValue> values() {
+        return values.values();
+    }
+
+    public List<ServiceImage> images() {
+        return images;
+    }
+
+    /** Returns the host directories that services mount. Some may have to be created. */
+    public Set<Path> directories() {
+        return directories;
+    }
+
+    /** Returns the volumes that must exist. */
+    public Set<String> externalVolumes() {
+        return externalVolumes;
+    }
+
+    public List<String> warnings() {
+        return project.findings.warnings();
+    }
+
+    /** Returns which services cannot migrate or fail over, and why. */
+    public List<String> limits() {
+        return limits;
+    }
+}

@@ -1,0 +1,152 @@
+package dev.stardust.ops.secret;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.deployment.DeploymentService;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Secrets.Stored;
+import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.ops.vm.VmService;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SecretReferences;
+import dev.stardust.vm.spec.SecretUse;
+import dev.stardust.vm.spec.Startup;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Gives the new value of a secret to the VMs that use it, one deployment at a time. */
+public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentService deployments) {
+    private static final Set<String> RUNNING =
+            Set.of("starting", "running", "outgoing", "incoming", "paused", "sleeping");
+
+    /** Fails if a VM that runs keeps the old value. */
+    CompletionStage<Stored> roll(Stored secret, Job job) {
+        return vms.list().thenCompose(all -> new Roll(node.get().catalog().now(), secret, job).run(all));
+    }
+
+    private final class Roll {
+        private final Picture picture;
+        private final Stored secret;
+        private final Job job;
+        private final List<String> restarted = new ArrayList<>();
+        private final List<String> notes;
+        private final List<String> failures = new ArrayList<>();
+
+        Roll(Picture picture, Stored secret, Job job) {
+            this.picture = picture;
+            this.secret = secret;
+            this.job = job;
+            notes = new ArrayList<>(secret.notes());
+        }
+
+        CompletionStage<Stored> run(Vm[] all) {
+            Map<String, List<Vm>> users = Stream.of(all)
+                    .filter(vm -> picture.vms().containsKey(vm.name())
+                            && SecretReferences.usesOf(
+                                            picture.vms().get(vm.name()).spec())
+                                    .stream()
+                                    .anyMatch(this::isOutdated))
+                    .collect(Collectors.groupingBy(Vm::deployment, TreeMap::new, Collectors.toList()));
+            CompletionStage<?> done = CompletableFuture.completedStage(null);
+            for (Map.Entry<String, List<Vm>> each : users.entrySet()) {
+                done = done.thenCompose(before -> roll(each.getKey(), each.getValue()))
+                        .exceptionally(failure -> {
+                            failures.add((each.getKey().isEmpty() ? "" : "deployment " + each.getKey() + ": ")
+                                    + Causes.text(failure));
+                            return null;
+                        });
+            }
+            return done.thenApply(ended -> {
+                if (!failures.isEmpty()) {
+                    throw new ClusterException(
+                            ErrorCode.REFUSED,
+                            "secret " + secret.name()
+                                    + " has its new value, but some VMs keep the old one. Fix these problems, and set it again:\n"
+                                    + String.join("\n", failures));
+                }
+                return new Stored(secret.name(), secret.version(), restarted, notes, null);
+            });
+        }
+
+        private boolean isOutdated(SecretUse use) {
+            return use.secret().equals(secret.name()) && !use.version().equals(secret.version());
+        }
+
+        private CompletionStage<Void> roll(String deployment, List<Vm> users) {
+            Map.Entry<Integer, Revision> last = deployment.isEmpty()
+                    ? null
+                    : Revision.all(picture, deployment).lastEntry();
+            if (last != null
+                    && SecretReferences.namedBy(List.of(last.getValue())).stream()
+                            .anyMatch(key -> key.startsWith(secret.name() + "@"))) {
+                notes.add(
+                        "deployment " + deployment
+                                + " keeps its value, because its file names a version. For a Compose file, change the value there and deploy it");
+                return CompletableFuture.completedStage(null);
+            }
+            Predicate<String> inFile =
+                    last == null ? vm -> false : last.getValue().vmNames();
+            Set<String> rolled = new TreeSet<>();
+            CompletionStage<Void> done = CompletableFuture.completedStage(null);
+            for (Vm vm : users) {
+                boolean runs = RUNNING.contains(vm.state())
+                        && !picture.vms().get(vm.name()).ruled().has(Startup.Role.JOB);
+                if (runs && inFile.test(vm.name())) {
+                    rolled.add(vm.name());
+                } else {
+                    done = done.thenCompose(before -> rewrite(vm.name()))
+                            .thenCompose(written -> restartOrNote(vm, runs));
+                }
+            }
+            return rolled.isEmpty()
+                    ? done
+                    : done.thenCompose(before -> deployments.deployOnly(
+                                    last.getValue().noted("change of secret " + secret.name()),
+                                    rolled,
+                                    plan -> job.partial(new Stored(
+                                            secret.name(), secret.version(), List.of(), List.of(), plan.news()))))
+                            .thenAccept(plan -> restarted.addAll(rolled));
+        }
+
+        /** A host boots the entry of the cluster state if that differs from its own record. */
+        private CompletionStage<Void> rewrite(String name) {
+            return node.get()
+                    .catalog()
+                    .change(
+                            "updating VM " + name,
+                            now -> new Change<>(
+                                    List.of(now.unchanged(Kind.VMS, name)),
+                                    now.find(Kind.VMS, name).stream()
+                                            .map(vm -> Kind.VMS.put(
+                                                    name,
+                                                    SecretReferences.withVersions(
+                                                            vm,
+                                                            use -> isOutdated(use) ? secret.version() : use.version())))
+                                            .toList(),
+                                    null));
+        }
+
+        private CompletionStage<Void> restartOrNote(Vm vm, boolean runs) {
+            if (runs && !Boolean.TRUE.equals(picture.vms().get(vm.name()).passing())) {
+                return vms.reboot(vm.name()).thenAccept(done -> restarted.add(vm.name()));
+            }
+            notes.add(vm.name() + " gets the new value at its next start");
+            return CompletableFuture.completedStage(null);
+        }
+    }
+}

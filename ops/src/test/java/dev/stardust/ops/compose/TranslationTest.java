@@ -1,0 +1,304 @@
+package dev.stardust.ops.compose;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.copy.DirectoryValue;
+import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.HealthCheck;
+import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Translates Compose projects, and reads the results as a node does. */
+final class TranslationTest {
+    @TempDir
+    Path directory;
+
+    private Translation translate(String text) throws IOException {
+        write("compose.yaml", "name: My_App\n" + text);
+        return Translation.of(GeneratedProject.options(directory, "compose.yaml"));
+    }
+
+    private void write(String name, String text) throws IOException {
+        Files.createDirectories(directory.resolve(name).getParent());
+        Files.writeString(directory.resolve(name), text);
+    }
+
+    private static Map<String, VmSpec> vms(Translation translation) {
+        return DeploymentSpec.parse("d.yaml", translation.text()).vms().stream()
+                .collect(Collectors.toMap(VmSpec::name, vm -> vm));
+    }
+
+    private static Map<String, String> values(Translation translation) throws IOException {
+        Map<String, String> values = new TreeMap<>();
+        for (StoredValue value : translation.values()) {
+            values.put(value.name(), new String(value.read(), StandardCharsets.UTF_8));
+        }
+        return values;
+    }
+
+    private void assertRefused(String text, String... parts) {
+        assertContains(
+                assertThrows(ClusterException.class, () -> translate(text)).getMessage(), parts);
+    }
+
+    private static void assertContains(Object text, String... parts) {
+        Stream.of(parts)
+                .forEach(part -> assertTrue(text.toString().contains(part), () -> "'" + part + "' is not in " + text));
+    }
+
+    @Test
+    void keepsDockersNamesAndBehaviour() throws IOException {
+        Translation translation = translate(
+                """
+                services:
+                  Web_UI:
+                    image: quay.io/team/web:1.2
+                    container_name: front.local
+                    command: serve --title "a b"
+                    restart: always
+                    ports: ["127.0.0.1:8080-8081:80-81/udp"]
+                    deploy: {replicas: 2, resources: {limits: {memory: 200m, cpus: "1.5"}}}
+                    depends_on: {db: {condition: service_healthy}, setup: {condition: service_completed_successfully}}
+                  setup: {image: tool, entrypoint: [sh, -c], command: [ls]}
+                  db:
+                    image: postgres
+                    networks: {back: {aliases: [store]}}
+                    volumes: ["Data:/data", /cache]
+                    healthcheck: {test: pg_isready, start_period: 1m30s}
+                networks: {back: {internal: true}}
+                volumes: {Data: {x-stardust: {size: 1GiB}}}
+                """);
+        Map<String, VmSpec> vms = vms(translation);
+        VmSpec web = vms.get("my-app-web-ui-2");
+        VmSpec db = vms.get("my-app-db");
+
+        assertEquals("team-web-1-2", web.disks().get(0).image());
+        assertEquals(List.of("serve", "--title", "a b"), web.workload().args());
+        assertEquals(List.of(296, 2, 1024), List.of(web.memoryMib(), web.cpus().count(), db.memoryMib()));
+        assertEquals(
+                List.of("web-ui", "web_ui", "front.local"),
+                web.networks().get(0).cluster().names());
+        assertEquals(
+                "[127.0.0.1:8080:80/udp, 127.0.0.1:8081:81/udp]",
+                web.networks().get(0).cluster().ports().toString());
+        assertEquals(true, web.rules().freshDisk());
+        assertTrue(vms.get("my-app-setup").rules().has(Startup.Role.JOB));
+        assertEquals(
+                List.of("sh", "-c", "ls"), vms.get("my-app-setup").workload().command());
+        assertEquals(
+                new HealthCheck(List.of("/bin/sh", "-c", "pg_isready"), 30, 30, 3, 90, false),
+                db.workload().health());
+        assertEquals(
+                new ClusterInterface(List.of("my-app-back"), List.of("store"), "my-app-", List.of(), List.of()),
+                db.networks().get(0).cluster());
+        assertEquals(
+                List.of(
+                        new VolumeMount("my-app-data", "/data", false, 1024, null, null, true, null, true),
+                        new VolumeMount("my-app-db.cache", "/cache", false, 0, null, null, true, null, true)),
+                db.extras().volumes());
+        assertEquals(
+                List.of("db cannot fail over: it has no restart policy. Add 'restart: unless-stopped'"),
+                translation.limits());
+        assertEquals(List.of(), translation.warnings());
+    }
+
+    @Test
+    void valuesFromVariablesAppearOnlyAsReferences() throws IOException {
+        write(".env", "export PASS='hun ter2'\r\nLINES=\"one\r\ntwo\\tthree\" # a comment\r\n");
+        write("more.env", "FROM_FILE=${PASS}!\nPLAIN=lost\n");
+        Translation translation = translate(
+                """
+                services:
+                  a:
+                    image: a
+                    env_file: more.env
+                    environment: [PLAIN=$$text, LINES, UNSET]
+                    command: serve --password "$PASS"
+                    healthcheck: {test: "check -p$PASS"}
+                    x-stardust: {env: {OWN: $PASS}}
+                """);
+
+        assertEquals(
+                Map.of(
+                        "my-app.a.env.FROM_FILE",
+                        "hun ter2!",
+                        "my-app.a.env.LINES",
+                        "one\ntwo\tthree",
+                        "my-app.a.env.OWN",
+                        "hun ter2",
+                        "my-app.a.args.3",
+                        "hun ter2",
+                        "my-app.a.health.3",
+                        "check -phun ter2"),
+                values(translation));
+        assertFalse(translation.text().contains("ter2"), translation::text);
+        assertEquals(
+                "$text", vms(translation).get("my-app-a").workload().variables().get("PLAIN"));
+        assertEquals(
+                List.of("serve", "--password", "{secret: my-app.a.args.3}"),
+                vms(translation).get("my-app-a").workload().args());
+    }
+
+    @Test
+    void copiesBoundFilesAndReadOnlyDirectoriesButPinsWritableOnes() throws IOException {
+        write("site/index.html", "page");
+        Translation translation = translate(
+                """
+                services:
+                  free: {image: a, restart: always, volumes: ["./site:/srv:ro", "./site/index.html:/page:ro"], secrets: [key], configs: [{source: text, mode: 0400}]}
+                  pinned: {image: a, restart: always, volumes: ["./new:/data"]}
+                secrets: {key: {external: true, name: of-the-cluster}}
+                configs: {text: {content: hello}}
+                """);
+
+        assertEquals(
+                List.of("/srv", "/page", "/run/secrets/key", "/text"),
+                vms(translation).get("my-app-free").workload().secretUses().stream()
+                        .map(use -> use.file().path())
+                        .toList());
+        assertContains(translation.text(), "secret: of-the-cluster", "mode: \"0400\"");
+        assertEquals("hello", values(translation).get("my-app.configs.text"));
+        DirectoryValue.validate(translation.values().iterator().next().read());
+        assertEquals(Set.of(directory.resolve("new")), translation.directories());
+        assertEquals(1, translation.limits().size());
+        assertContains(translation.limits(), "pinned cannot migrate or fail over", "'pinned-data:/data'");
+    }
+
+    @Test
+    void reportsEveryKeyWithoutEffectAndEveryImpossibleOneWithItsLine() throws IOException {
+        assertContains(
+                translate(
+                                "version: '3'\nservices:\n  a:\n    image: a\n    deploy:\n      resources: {reservations: {memory: 1g}}\n    x-note: 1")
+                        .warnings(),
+                "compose.yaml:2:1: version: has no effect",
+                "compose.yaml:7:19: services.a.deploy.resources.reservations: has no effect");
+        assertRefused(
+                """
+                services:
+                  a:
+                    image: a
+                    network_mode: host
+                    volumes: ["/var/run/docker.sock:/sock", "data:/data"]
+                    enviroment: {}
+                  b:
+                    image: a
+                    volumes: ["data:/data:ro"]
+                    healthcheck: {intervall: 1s}
+                volumes: {data: }
+                """,
+                "compose.yaml:5:5: services.a.network_mode: this cannot work",
+                "compose.yaml:6:15: services.a.volumes: this cannot work in Stardust: there is no Docker socket",
+                "compose.yaml:7:5: services.a.enviroment: unknown key, or not allowed here; did you mean environment?",
+                "compose.yaml:10:15: services.b.volumes: this cannot work in Stardust: a and b share the volume data",
+                "did you mean interval?");
+        assertRefused(
+                "services:\n  a:\n    image: a\n    x-stardust: {priorty: 1}",
+                "compose.yaml:5:18: services.a",
+                "did you mean priority?");
+        assertRefused(
+                "services: {a: {image: a, depends_on: [b]}, b: {image: a, depends_on: [a]}}", "cycle: a -> b -> a");
+        assertRefused("services: {a: {extends: b}, b: {extends: a}}", "'extends' forms a cycle");
+        assertRefused(
+                "services: {a: {image: '${NONE:?choose one}'}}",
+                "compose.yaml:2:16: the required variable NONE has no value (choose one)");
+    }
+
+    @Test
+    void refusesVariablesThatExplode() throws IOException {
+        write(".env", "A=x\n" + "A=$A$A\n".repeat(60));
+
+        assertRefused("services: {a: {image: a}}", "the variables expand to more than 8 MiB");
+    }
+
+    @Test
+    void theTextHasEveryValueUnchanged() throws IOException {
+        Random random = new Random(1);
+        List<String> pieces = List.of(
+                "null", "~", "true", "0644", "1e3", " ", "\n", "\r", "\t", ": ", " #", "-", "'", "\"", "\\", "{", "*",
+                "&", "!", "é", "\u0085", "\u2028", "\u007f", "a", "<<", "|", "");
+        List<String> words = IntStream.range(0, 250)
+                .mapToObj(i -> random.ints(1 + random.nextInt(3), 0, pieces.size())
+                        .mapToObj(pieces::get)
+                        .collect(Collectors.joining()))
+                .toList();
+        String escaped = words.stream()
+                .map(word -> word.chars().mapToObj("\\u%04x"::formatted).collect(Collectors.joining("", "\"", "\"")))
+                .collect(Collectors.joining(", "));
+
+        assertEquals(
+                words,
+                vms(translate("services: {a: {image: a, command: [" + escaped + "]}}"))
+                        .get("my-app-a")
+                        .workload()
+                        .args());
+    }
+
+    @Test
+    void aDamagedProjectIsTranslatedOrRefusedButNeverCrashes() throws IOException {
+        List<String> pieces = List.of(
+                "",
+                "[]",
+                "{}",
+                "[[a]]",
+                "[{}]",
+                "{a: }",
+                "[~]",
+                "~",
+                "-1",
+                "a:b:c:d",
+                "$",
+                "${",
+                "!reset",
+                "!override {}",
+                "/",
+                "true",
+                "\"\\0\"",
+                "''");
+        int translated = 0;
+        for (int seed = 0; seed < 400; seed++) {
+            Random random = new Random(seed);
+            new GeneratedProject(seed / 20).write(directory);
+            Path file = directory.resolve(GeneratedProject.FILES.get(random.nextInt(GeneratedProject.FILES.size())));
+            List<String> lines = new ArrayList<>(Files.readAllLines(file));
+            int line = random.nextInt(lines.size());
+            lines.set(
+                    line,
+                    lines.get(line)
+                            .replaceFirst(
+                                    "(?<=[:=-]) ?[^:]*$|(?<=: ).*",
+                                    Matcher.quoteReplacement(" " + pieces.get(random.nextInt(pieces.size())))));
+            Files.write(file, lines);
+            try {
+                vms(Translation.of(GeneratedProject.options(directory, "compose.yaml", "override.yaml")));
+                translated++;
+            } catch (ClusterException e) {
+                assertTrue(e.getMessage().matches("(?s)[a-z/]*\\.(yaml|env).*"), e::getMessage);
+            } catch (RuntimeException e) {
+                throw new AssertionError("seed " + seed + ": " + lines.get(line), e);
+            }
+        }
+        assertTrue(translated > 40, "only " + translated + " projects were translated");
+    }
+}

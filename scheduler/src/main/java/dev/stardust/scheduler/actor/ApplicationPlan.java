@@ -1,0 +1,83 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.StartOrder;
+import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.spec.Update;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.Workload;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The parts of a deploy's plan that concern dependencies, secrets, canaries and extra replicas. Has no side effects. */
+final class ApplicationPlan {
+    private ApplicationPlan() {}
+
+    /** Refuses a deploy that a held update, an older node or a missing health check would get wrong. */
+    static void requirePossible(Picture picture, String deployment, List<VmEntry> wanted) {
+        if (picture.find(Kind.ROLLOUTS, deployment)
+                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
+                .isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot change deployment " + deployment
+                            + ": its last update is held after the canaries. Run 'stardust deployment promote "
+                            + deployment
+                            + "' or 'stardust deployment rollback " + deployment + "' first");
+        }
+        StartOrder order = new StartOrder(wanted.stream().map(VmEntry::ruled));
+        for (VmEntry vm : wanted) {
+            Workload workload = vm.spec().workload();
+            if (order.awaited(vm.ruled()).equals(Optional.of(Startup.Condition.HEALTHY))
+                    && (workload == null || workload.health() == null)) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "other VMs wait until " + vm.spec().name()
+                                + " is healthy, but neither the file nor its image has a health check for it: add one, or wait only until it has started");
+            }
+            if (vm.ruled().has(Startup.Role.JOB)
+                    && (workload == null || workload.command().isEmpty())) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "the job " + vm.spec().name() + " has no command, and neither has its image: set 'command'");
+            }
+        }
+    }
+
+    /**
+     * Returns the extra replicas that serve while the others restart. A replica with a writable volume gets none, because
+     * the extra one would not have its data.
+     *
+     * @param update may be null
+     */
+    static List<VmEntry> surge(Update update, List<Step> steps, List<VmEntry> wanted) {
+        List<VmEntry> extra = new ArrayList<>();
+        Map<String, Integer> counts = new HashMap<>();
+        for (int i = 0; update != null && update.surge() != null && i < steps.size(); i++) {
+            VmEntry vm = wanted.get(i);
+            VmChange change = steps.get(i).change();
+            if (change.kind() != VmChange.Kind.RESTART
+                    || change.live()
+                    || !vm.ruled().has(Startup.Role.REPLICA)
+                    || !vm.spec().extras().volumes().stream().allMatch(VolumeMount::readOnly)) {
+                continue;
+            }
+            Startup startup = vm.ruled().startup();
+            int number = counts.merge(startup.entry(), 1, Integer::sum);
+            if (number <= update.surge()) {
+                extra.add(vm.with(vm.spec().named(Startup.surgeName(change.vm(), number)))
+                        .under(vm.ruled().toBuilder().startup(startup.surging()).build()));
+            }
+        }
+        return extra;
+    }
+}

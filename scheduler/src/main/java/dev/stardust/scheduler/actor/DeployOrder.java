@@ -1,0 +1,93 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.StartOrder;
+import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.spec.Update;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Which steps of a deploy come first, which wait for a promotion, and how many run at a time. Immutable. */
+final class DeployOrder {
+    private final Update update;
+    private final StartOrder order;
+    private final List<List<Step>> stages;
+    private final List<List<Step>> stops;
+    private final Map<String, Long> surges;
+    private final boolean holds;
+
+    /**
+     * @param update may be null
+     * @param ordered whether the dependencies and roles of the VMs count
+     */
+    DeployOrder(List<Step> steps, Update update, boolean ordered) {
+        this.update = update;
+        List<Step> stopped = steps.stream()
+                .filter(step -> step.change().kind() == VmChange.Kind.STOP)
+                .toList();
+        List<Step> kept = steps.stream()
+                .filter(step -> step.change().kind() != VmChange.Kind.STOP)
+                .toList();
+        order = new StartOrder(ordered ? kept.stream().map(DeployOrder::rules) : Stream.empty());
+        Map<String, Integer> canaries = new HashMap<>();
+        List<Step> due = kept.stream().filter(step -> !isHeld(step, canaries)).toList();
+        holds = due.size() < kept.size();
+        stages = due.isEmpty() ? List.of(due) : order.stages(due, DeployOrder::rules);
+        stops = new ArrayList<>(
+                new StartOrder(stopped.stream().map(DeployOrder::rules)).stages(stopped, DeployOrder::rules));
+        Collections.reverse(stops);
+        surges = kept.stream()
+                .filter(step -> step.has(Startup.Role.SURGE))
+                .collect(Collectors.groupingBy(step -> rules(step).startup().entry(), Collectors.counting()));
+    }
+
+    private static Rules rules(Step step) {
+        return step.entry().ruled();
+    }
+
+    private boolean isHeld(Step step, Map<String, Integer> canaries) {
+        return update != null
+                && update.canary() != null
+                && step.change().kind() == VmChange.Kind.RESTART
+                && step.has(Startup.Role.REPLICA)
+                && canaries.merge(rules(step).startup().entry(), 1, Integer::sum) > update.canary();
+    }
+
+    /** Returns the VMs to start or change, in at least one stage. */
+    List<List<Step>> stages() {
+        return stages;
+    }
+
+    /** Returns the VMs to stop, dependents first. */
+    List<List<Step>> stops() {
+        return stops;
+    }
+
+    /** Whether some replicas wait for a promotion. */
+    boolean holds() {
+        return holds;
+    }
+
+    /** Returns the state that other VMs wait for, or that ends a job. */
+    Optional<Startup.Condition> awaited(Step step) {
+        return order.awaited(rules(step));
+    }
+
+    /** Returns how many changes may be in progress together with this one, including it. */
+    long concurrency(Step step) {
+        if (update == null) {
+            return Long.MAX_VALUE;
+        }
+        return step.has(Startup.Role.REPLICA)
+                        && surges.containsKey(rules(step).startup().entry())
+                ? surges.get(rules(step).startup().entry())
+                : update.maxUnavailable();
+    }
+}

@@ -1,0 +1,56 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LogPart;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+
+/** Fetches the end of a VM's log for an error message. */
+final class LastOutput {
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final int MAX_LINES = 20;
+    private static final int MAX_CHARACTERS = 1_800;
+
+    /** Bounds the reading of a guest that keeps writing. */
+    private static final int MAX_PARTS = 1_000;
+
+    private LastOutput() {}
+
+    /** Returns text to append to the message; empty if the log is empty or cannot be read. */
+    static CompletionStage<String> of(HostDesk hosts, String host, String vm) {
+        return read(hosts, host, vm, 0, "", MAX_PARTS)
+                .thenApply(text -> {
+                    List<String> lines =
+                            text.lines().filter(line -> !line.isBlank()).toList();
+                    return lines.stream()
+                            .skip(Math.max(0, lines.size() - MAX_LINES))
+                            .map(line -> "\n  " + line.replace('\t', ' ').replaceAll("\\p{Cc}", "?"))
+                            .collect(Collectors.joining(
+                                    "",
+                                    lines.isEmpty() ? "" : "\nits last output ('stardust logs " + vm + "' shows all):",
+                                    ""));
+                })
+                .exceptionally(failure -> "");
+    }
+
+    private static CompletionStage<String> read(
+            HostDesk hosts, String host, String vm, long offset, String before, int parts) {
+        return hosts.<LogPart>ask(
+                        host,
+                        TIMEOUT,
+                        "reading the log of " + vm,
+                        replyTo -> new GuestRequest.ReadLog(vm, offset, replyTo))
+                .thenCompose(part -> {
+                    String text = before + new String(part.data(), StandardCharsets.UTF_8);
+                    String end = text.substring(Math.max(0, text.length() - MAX_CHARACTERS));
+                    return part.more() && parts > 1
+                            ? read(hosts, host, vm, part.next(), end, parts - 1)
+                            : CompletableFuture.completedStage(end);
+                });
+    }
+}

@@ -1,0 +1,167 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
+import dev.stardust.scheduler.actor.DeploymentSteps.Verb;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Startup.Condition;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+
+/** Polls the VMs that a deploy has started until they are ready, healthy or complete. Thread-safe. */
+final class RolloutWaits {
+    private static final RetryPolicy WATCH = RetryPolicy.everyMs(300);
+
+    /** How long a dependency may take to boot if the file has no {@code update}. */
+    private static final int BOOT_S = 300;
+
+    /** The response to a start, and the VM's status before and after it. */
+    record Outcome(Optional<VmView> before, VmReply reply, Optional<VmView> after) {}
+
+    /** Takes the VM's status, which is null if its host reports none, and the time. Returns empty while undecided. */
+    private interface Gate extends BiFunction<VmView, Long, Optional<VmReply>> {}
+
+    /** The number of VMs that are being polled. */
+    private final AtomicInteger watched = new AtomicInteger();
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final Rollout rollout;
+    private final RolloutWriter writer;
+    private final DeployOrder order;
+
+    RolloutWaits(Catalog catalog, HostDesk hosts, Rollout rollout, RolloutWriter writer, DeployOrder order) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.rollout = rollout;
+        this.writer = writer;
+        this.order = order;
+    }
+
+    boolean isNeeded(HostRequest request) {
+        return (request.verb() == Verb.START || request.verb() == Verb.RUN_AS)
+                && (rollout.update() != null || order.awaited(request.step()).isPresent());
+    }
+
+    CompletionStage<Outcome> observe(Step step, Supplier<CompletionStage<VmReply>> start) {
+        return fetchStatus(step).thenCompose(before -> start.get()
+                .thenCompose(reply -> fetchStatus(step).thenApply(after -> new Outcome(before, reply, after))));
+    }
+
+    /** A failure includes the VM's last output if the VM is a job or a dependency. */
+    CompletionStage<VmReply> await(Step step, Outcome outcome) {
+        Gate gate = outcome.reply().ok() ? gate(step, outcome) : null;
+        if (gate == null) {
+            return CompletableFuture.completedStage(outcome.reply());
+        }
+        watched.incrementAndGet();
+        return watch(step, gate)
+                .whenComplete((reply, failure) -> watched.decrementAndGet())
+                .thenCompose(reply -> {
+                    if (reply.ok()) {
+                        return writer.write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
+                                .thenApply(done -> reply);
+                    }
+                    return order.awaited(step).isEmpty()
+                            ? CompletableFuture.completedStage(reply)
+                            : LastOutput.of(hosts, hostOf(step), step.vm())
+                                    .thenApply(output ->
+                                            VmReply.failed(step.vm(), reply.code(), reply.message() + output));
+                });
+    }
+
+    /** Returns null if there is nothing to wait for. */
+    private Gate gate(Step step, Outcome outcome) {
+        Condition awaited = order.awaited(step).orElse(null);
+        if (awaited == Condition.COMPLETED) {
+            return new JobGate(step.vm(), nowMs())::observe;
+        }
+        boolean untouched = step.change().kind() == VmChange.Kind.SAME
+                && outcome.before().map(VmView::sinceMs).equals(outcome.after().map(VmView::sinceMs));
+        if (untouched && (awaited != Condition.HEALTHY || outcome.after().isEmpty())) {
+            return null;
+        }
+        ResolvedSpec spec = step.entry().spec();
+        int restarts = untouched || step.change().live()
+                ? outcome.before().map(VmView::restarts).orElse(0)
+                : 0;
+        if (rollout.update() != null && !untouched) {
+            return new HealthGate(rollout.update(), spec, nowMs(), restarts)::observe;
+        }
+        return awaited == Condition.HEALTHY
+                ? HealthGate.untilVerdict(spec, BOOT_S, nowMs(), restarts)::observe
+                : started(spec, nowMs() + TimeUnit.SECONDS.toMillis(BOOT_S));
+    }
+
+    /** As in Docker, a VM whose command has exited again has still started. */
+    private static Gate started(ResolvedSpec vm, long deadlineMs) {
+        return (view, nowMs) -> {
+            if (vm.linux() == null
+                    || (view != null && (view.guest().ready() || view.exitCode() != null || view.restarts() > 0))) {
+                return Optional.of(VmReply.done(vm.name()));
+            }
+            boolean down = view != null && view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
+            return down || nowMs >= deadlineMs
+                    ? Optional.of(VmReply.failed(
+                            vm.name(),
+                            ErrorCode.INTERNAL,
+                            down ? "it did not start: " + view.reason() : "it did not start within " + BOOT_S + " s"))
+                    : Optional.empty();
+        };
+    }
+
+    private CompletionStage<VmReply> watch(Step step, Gate gate) {
+        CompletableFuture<VmReply> result = new CompletableFuture<>();
+        poll(step, gate, result);
+        return result;
+    }
+
+    /** The polls form no chain of stages, because a job can run for hours. */
+    private void poll(Step step, Gate gate, CompletableFuture<VmReply> result) {
+        CompletableFuture.completedStage(catalog.now())
+                .thenApply(writer::requireOwnership)
+                .thenCompose(picture -> step.in(picture).isEmpty()
+                        ? CompletableFuture.completedStage(
+                                Optional.of(VmReply.failed(step.vm(), ErrorCode.CONFLICT, "it was removed")))
+                        : fetchStatus(step).thenApply(view -> gate.apply(view.orElse(null), nowMs())))
+                .whenComplete((verdict, failure) -> {
+                    if (failure != null) {
+                        result.completeExceptionally(failure);
+                    } else if (verdict.isPresent()) {
+                        result.complete(verdict.get());
+                    } else {
+                        // Keeps the polls of all VMs at about a thousand a second.
+                        Background.shared()
+                                .after(
+                                        "deploy-poll",
+                                        Math.max(WATCH.delayMs(), watched.get()),
+                                        () -> poll(step, gate, result));
+                    }
+                });
+    }
+
+    private String hostOf(Step step) {
+        return catalog.now().placements().getOrDefault(step.vm(), step.place()).host();
+    }
+
+    private CompletionStage<Optional<VmView>> fetchStatus(Step step) {
+        return hosts.look(hostOf(step), step.vm());
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+}

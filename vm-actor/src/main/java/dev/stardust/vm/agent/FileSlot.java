@@ -1,0 +1,61 @@
+package dev.stardust.vm.agent;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * One file or directory that a guest keeps in memory and mounts at a path. Internal: not part of the supported API.
+ *
+ * @param slot its number in the guest, from 0 to 63
+ */
+public record FileSlot(GuestAgent agent, int slot) {
+    private static final int PUT_FILE = 30;
+    private static final int MOUNT_FILE = 31;
+
+    /** Leaves space in a frame for the name. */
+    private static final int PART_BYTES = 48 << 10;
+
+    private static final int DIRECTORY = 0040000;
+
+    /**
+     * A file, a directory or a symbolic link.
+     *
+     * @param name the path below the slot; empty for the slot itself
+     * @param link the target of a symbolic link, otherwise null
+     */
+    public record Entry(String name, boolean directory, String link, int mode, long uid, long gid) {}
+
+    public CompletionStage<Boolean> isMounted() {
+        return agent.ask(MOUNT_FILE, fields())
+                .thenApply(response -> AgentFields.number(response, AgentFields.CODE, 0) == 1);
+    }
+
+    /** Sends an entry, whose parent directory must have been sent. Blocks. */
+    public void put(Entry entry, InputStream content) throws IOException {
+        long offset = 0;
+        byte[] part;
+        do {
+            part = content.readNBytes(PART_BYTES);
+            AgentFields fields = fields().add(AgentFields.MODE, entry.mode() | (entry.directory() ? DIRECTORY : 0))
+                    .add(AgentFields.OWNER, entry.uid())
+                    .add(AgentFields.GROUP, entry.gid())
+                    .add(AgentFields.OFFSET, offset)
+                    .add(AgentFields.BYTES, part);
+            if (!entry.name().isEmpty()) {
+                fields.add(AgentFields.NAME, entry.name());
+            }
+            agent.ask(PUT_FILE, entry.link() == null ? fields : fields.add(AgentFields.LINK, entry.link()))
+                    .join();
+            offset += part.length;
+        } while (part.length == PART_BYTES);
+    }
+
+    public CompletionStage<Void> mount(String path) {
+        return agent.ask(MOUNT_FILE, fields().add(AgentFields.PATH, path)).thenAccept(response -> {});
+    }
+
+    private AgentFields fields() {
+        return new AgentFields().add(AgentFields.VALUE, slot);
+    }
+}

@@ -1,0 +1,53 @@
+package dev.stardust.vm.spec;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import java.util.regex.Pattern;
+
+/**
+ * One use of a cluster secret by a VM: a file in {@code /run/secrets}, a file or directory at any path, or else a variable's
+ * value or an argument. Internal: not part of the supported API.
+ *
+ * @param secret the secret's name
+ * @param version the version of its value; null until the VM is resolved, unless the deployment file names one
+ * @param name the name of the file in {@code /run/secrets}, or null
+ * @param file where and how it is mounted in the guest, or null
+ */
+@JsonInclude(JsonInclude.Include.NON_NULL)
+public record SecretUse(String secret, String version, String name, GuestFile file) {
+    public static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._-]{0,127}");
+    public static final String NAME_RULE = "1 to 128 letters, digits, '.', '_' or '-'";
+    public static final int VERSION_DIGITS = 12;
+
+    /** Matches a name with a version. */
+    public static final Pattern VERSIONED = Pattern.compile(NAME.pattern() + "@[0-9a-f]{" + VERSION_DIGITS + "}");
+
+    static final Pattern REFERENCE = Pattern.compile(VERSIONED.pattern() + "|" + NAME.pattern());
+
+    /** @param mode the permissions of a file. Those in a directory are kept */
+    public record GuestFile(String path, int mode, int uid, int gid) {}
+
+    /** Parses a match of {@link #REFERENCE}. */
+    static SecretUse of(String reference, String name, GuestFile file) {
+        String[] parts = reference.split("@", 2);
+        return new SecretUse(parts[0], parts.length == 1 ? null : parts[1], name, file);
+    }
+
+    public SecretUse at(String otherVersion) {
+        return new SecretUse(secret, otherVersion, name, file);
+    }
+
+    /** Returns the name with the version. */
+    public String key() {
+        return secret + "@" + version;
+    }
+
+    /** Whether the value takes the place of a variable's value or of an argument. */
+    public boolean replacesText() {
+        return name == null && file == null;
+    }
+
+    /** Returns the text that stands for the value in a {@link Workload}, which is also what users see. */
+    public String placeholder() {
+        return "{secret: " + secret + "}";
+    }
+}

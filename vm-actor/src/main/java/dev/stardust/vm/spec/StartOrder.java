@@ -1,0 +1,108 @@
+package dev.stardust.vm.spec;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Sorts the entries of a deployment into stages, so that each entry comes after those that it depends on. Internal: not
+ * part of the supported API.
+ */
+public final class StartOrder {
+    private final Map<String, Startup> entries = new LinkedHashMap<>();
+    private final Map<String, Integer> stages = new HashMap<>();
+    private final Map<String, Startup.Condition> awaited = new HashMap<>();
+
+    /** A dependency that is not among these VMs is ignored. */
+    public StartOrder(Stream<Rules> vms) {
+        vms.map(Rules::startup).filter(Objects::nonNull).forEach(vm -> entries.putIfAbsent(vm.entry(), vm));
+        Map<String, List<String>> dependents = new HashMap<>();
+        Map<String, Integer> unmet = new HashMap<>();
+        Deque<String> ready = new ArrayDeque<>();
+        entries.forEach((name, entry) -> {
+            List<String> needs = needs(name);
+            needs.forEach(other -> {
+                dependents.computeIfAbsent(other, key -> new ArrayList<>()).add(name);
+                awaited.merge(other, entry.dependsOn().get(other), (a, b) -> a.compareTo(b) > 0 ? a : b);
+            });
+            unmet.put(name, needs.size());
+            if (needs.isEmpty()) {
+                ready.add(name);
+            }
+        });
+        while (!ready.isEmpty()) {
+            String name = ready.remove();
+            stages.put(
+                    name,
+                    needs(name).stream()
+                            .mapToInt(other -> stages.get(other) + 1)
+                            .max()
+                            .orElse(0));
+            dependents.getOrDefault(name, List.of()).stream()
+                    .filter(other -> unmet.merge(other, -1, Integer::sum) == 0)
+                    .forEach(ready::add);
+        }
+    }
+
+    private List<String> needs(String entry) {
+        return entries.get(entry).dependsOn().keySet().stream()
+                .filter(entries::containsKey)
+                .toList();
+    }
+
+    /** Groups VMs by stage, the first stage first. VMs of different revisions may form a cycle, and are then in the first. */
+    public <T> List<List<T>> stages(Collection<T> vms, Function<T, Rules> rules) {
+        return List.copyOf(vms.stream()
+                .collect(Collectors.groupingBy(
+                        vm -> stageOf(rules.apply(vm).startup()), TreeMap::new, Collectors.toList()))
+                .values());
+    }
+
+    private int stageOf(Startup vm) {
+        return vm == null ? 0 : stages.getOrDefault(vm.entry(), 0);
+    }
+
+    /** Returns the state that a deploy must wait for; empty if the VM is no job and nothing depends on it. */
+    public Optional<Startup.Condition> awaited(Rules vm) {
+        return Optional.ofNullable(vm.startup())
+                .filter(startup -> entries.containsKey(startup.entry()))
+                .map(startup -> startup.role() == Startup.Role.JOB
+                        ? Startup.Condition.COMPLETED
+                        : awaited.get(startup.entry()));
+    }
+
+    /** Returns the entries of a cycle, with the first one repeated at the end; empty if there is none. */
+    List<String> cycle() {
+        Set<String> path = new LinkedHashSet<>();
+        String next = firstUnsorted(entries.keySet());
+        while (next != null && path.add(next)) {
+            next = firstUnsorted(needs(next));
+        }
+        if (next == null) {
+            return List.of();
+        }
+        List<String> all = new ArrayList<>(path);
+        all.add(next);
+        return all.subList(all.indexOf(next), all.size());
+    }
+
+    private String firstUnsorted(Collection<String> names) {
+        return names.stream()
+                .filter(name -> !stages.containsKey(name))
+                .findFirst()
+                .orElse(null);
+    }
+}
