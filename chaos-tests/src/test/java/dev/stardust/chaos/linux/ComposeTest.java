@@ -138,7 +138,7 @@ class ComposeTest {
         write(PROJECT.formatted(0, 2));
         assertContains(run("deploy"), 0, "stardust deployment promote my-app");
         assertEquals("2 1 2", versions("1", "2", "s1"));
-        assertContains(run("deploy"), 4, "held after its canaries");
+        assertContains(run("deploy"), 4, "held after the canaries");
         user.at("node-2").out("deployment promote my-app");
         assertEquals("2 2", versions("1", "2"));
         user.type("inspect my-app-web-s1").refused(3);

@@ -44,7 +44,8 @@ record LongForms(Path directory, String home) {
                 "env_file",
                 files -> keyed(files, (item, all) -> {
                     Value file = item.text == null ? item : item.newMap().put("path", item);
-                    all.put(file.put("path", absolute(file.get("path"))).get("path").text, file);
+                    // Compose reads a file again if its path is spelled differently.
+                    all.put(directory + "/" + file.get("path").string(), file.put("path", absolute(file.get("path"))));
                 }));
         rewrite(
                 service,

@@ -34,7 +34,7 @@ final class JobGate {
         if (!view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED) || view.toRun()) {
             return Optional.empty();
         }
-        return view.in(VmState.ENDED) && Integer.valueOf(0).equals(view.exitCode())
+        return Integer.valueOf(0).equals(view.exitCode())
                 ? Optional.of(VmReply.done(vm))
                 : failed("the job failed: " + view.reason());
     }

@@ -152,7 +152,7 @@ final class DeployOrderTest {
     void aJobMayRestartButNotExitWithAnError() {
         JobGate gate = new JobGate("job", 0);
         BiFunction<Integer, Boolean, VmView> ended = (code, restarts) ->
-                new VmView("job", "ended", "code " + code, 1, 0, "", 0, "", null, code, restarts, 0);
+                new VmView("job", "stopped", "code " + code, 1, 0, "", 0, "", null, code, restarts, 0);
 
         assertEquals(Optional.empty(), gate.observe(ended.apply(1, true), 9_000_000));
         assertEquals(Optional.empty(), gate.observe(null, 9_001_000));
