@@ -176,7 +176,7 @@ class ComposeTest {
                     user.shell("my-app-db", "echo $PASSWORD $(cat /run/secrets/token) $(wc -c </etc/site/large)"));
             user.type("pack my-app-db -o " + directory.resolve("db.smolmachine"))
                     .refused(6, "this cluster's secrets");
-            user.out("snapshot create my-app-db before");
+            user.out("snapshot create my-app-db --name before");
 
             user.shell("my-app-db", "echo changed >/data/seed");
             user.shell("my-app-web-2", "touch /old");
@@ -252,10 +252,8 @@ class ComposeTest {
             run("deploy", "--runtime", "container").ok();
             user.await("/vms/built-app", "health", "healthy");
             assertEquals("one\n", Files.readString(directory.resolve("out/word")));
-            assertFalse(run("deploy", "--runtime", "container", "--build")
-                    .ok()
-                    .err()
-                    .contains("restarting"));
+            String again = run("deploy", "--runtime", "container", "--build").ok().err();
+            assertFalse(again.contains("restarting"), again);
 
             write(project.formatted("two"));
             assertContains(run("deploy", "--runtime", "container", "--build"), 0, "with a fresh disk");

@@ -32,6 +32,8 @@ final class ComposeSetup {
         DEPLOY
     }
 
+    private static final int ID_DIGITS = 16;
+
     private final ApiClient client;
     private final Translation compose;
     private final Mode mode;
@@ -124,7 +126,7 @@ final class ComposeSetup {
         if (image.build() == null) {
             pull(sought, name);
         } else {
-            build(image);
+            build(image, exists);
         }
         fetched.add(name);
         return true;
@@ -142,13 +144,16 @@ final class ComposeSetup {
         }
     }
 
-    private void build(ServiceImage image) throws IOException {
+    /** An import can give the same files another disk, so a build that has changed nothing must not be imported again. */
+    private void build(ServiceImage image, boolean exists) throws IOException {
         Path work = Files.createTempDirectory("stardust-build-");
         try {
-            ImageLoadCommand.replace(
-                    client,
-                    image.build().run(image.name(), work, CliContext.current().environment(), err),
-                    image.name());
+            Path archive = image.build().run(image.name(), work, CliContext.current().environment(), err);
+            // The configuration's file name is the image's id, and the cluster records the archive's name.
+            String source = "build-" + Sha256.of(ImageLoadCommand.manifestField(archive, "the built image", "Config").orElseGet(work::toString)).substring(0, ID_DIGITS) + ".tar";
+            if (!exists || !source.equals(client.ask(Images.INSPECT, null, image.name()).source())) {
+                ImageLoadCommand.replace(client, Files.move(archive, work.resolve(source)), image.name());
+            }
         } finally {
             try (Stream<Path> files = Files.list(work)) {
                 files.forEach(file -> file.toFile().delete());

@@ -65,7 +65,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         if (!Files.isReadable(archive)) {
             throw new CliException(CliException.NOT_FOUND, "cannot read " + archive + ": check the path");
         }
-        String reference = reference(archive)
+        String reference = manifestField(archive, file == null ? "stdin" : file.toString(), "RepoTags/0")
                 .orElseThrow(() -> new CliException(
                         CliException.REFUSED,
                         archive + " does not contain a named image: import it with 'stardust image import --name NAME "
@@ -89,20 +89,20 @@ final class ImageLoadCommand implements Callable<Integer> {
         }
     }
 
-    /** Returns the first tag of the first image in the archive. */
-    private Optional<String> reference(Path archive) {
+    /** Returns a field of the first image in the archive's manifest. {@code shown} names the archive in errors. */
+    static Optional<String> manifestField(Path archive, String shown, String field) {
         try (InputStream in = Files.newInputStream(archive);
                 CheckedTar tar = new CheckedTar(Compressed.unpacked(in), StandardCharsets.UTF_8)) {
             for (TarArchiveEntry entry = tar.getNextEntry(); entry != null; entry = tar.getNextEntry()) {
                 if (entry.getName().equals(MANIFEST)) {
-                    JsonNode tag = ApiClient.JSON.readTree(tar.readAllBytes()).at("/0/RepoTags/0");
-                    return Optional.of(tag.asText()).filter(name -> !name.isEmpty());
+                    JsonNode value = ApiClient.JSON.readTree(tar.readAllBytes()).at("/0/" + field);
+                    return Optional.of(value.asText()).filter(text -> !text.isEmpty());
                 }
             }
         } catch (IOException | IllegalArgumentException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    (file == null ? "stdin" : file) + " is truncated, damaged or not a tar archive: " + e.getMessage()
+                    shown + " is truncated, damaged or not a tar archive: " + e.getMessage()
                             + ". Save the image again, or use 'stardust image import' for other formats.");
         }
         return Optional.empty();
