@@ -476,7 +476,7 @@ class ArchitectureTest {
             Extras.class, List.of(2, 3),
             Shape.class, List.of(),
             Rules.class, List.of(9),
-            Workload.class, List.of(8),
+            Workload.class, List.of(8, 11),
             VmEntry.class, List.of(5, 10, 11),
             SnapshotEntry.class, List.of(6, 7, 8),
             CreateMachine.class, List.of(10, 11));

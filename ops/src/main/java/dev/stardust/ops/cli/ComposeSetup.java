@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Images;
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.compose.ServiceImage;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;

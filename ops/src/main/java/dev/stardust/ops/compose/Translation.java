@@ -145,9 +145,7 @@ public final class Translation {
                             entry.matcher(error.path())
                                     .replaceAll(index -> Matcher.quoteReplacement(
                                             "services." + services.get(Integer.parseInt(index.group(1))) + ", field ")),
-                            entry.matcher(error.message())
-                                    .replaceAll(index -> Matcher.quoteReplacement(
-                                            "the service " + services.get(Integer.parseInt(index.group(1))) + " in "))))
+                            error.message()))
                     .toList());
         }
     }

@@ -178,7 +178,7 @@ final class TranslationTest {
                 vms(translation).get("my-app-free").workload().secretUses().stream()
                         .map(use -> use.file().path())
                         .toList());
-        assertContains(translation.text(), "secret: of-the-cluster", "mode: \"0400\"");
+        assertContains(translation.text(), "secret: of-the-cluster", "mode: '0400'");
         assertEquals("hello", values(translation).get("my-app.configs.text"));
         DirectoryValue.validate(translation.values().iterator().next().read());
         assertEquals(Set.of(directory.resolve("new")), translation.directories());

@@ -1,5 +1,7 @@
 package dev.stardust.ops.snapshot;
 
+import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.spec.SecretUse;
 import static java.util.Map.entry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -89,7 +91,7 @@ class CopiedSettingsTest {
                     null)))
             .extras(Extras.builder()
                     .devices(Map.of("rng", BooleanNode.TRUE))
-                    .volumes(List.of(new VolumeMount("data", "/data", false, 64, ID, null, true, true)))
+                    .volumes(List.of(new VolumeMount("data", "/data", false, 64, ID, null, true, true, true)))
                     .folders(List.of(new FolderMount("/srv", "/srv", true)))
                     .persistentMemory(new PersistentMemory(16, 64, 8, true, 60, true, null))
                     .shape(Shape.builder()
@@ -115,7 +117,8 @@ class CopiedSettingsTest {
                     .secrets(Map.of("key", "/etc/key"))
                     .terminal(true)
                     .input(true)
-                    .health(new HealthCheck(List.of("true"), 5, 2, 3))
+                    .health(new HealthCheck(List.of("true"), 5, 2, 3, 60, true))
+.stored(List.of(new SecretUse("db", "0123456789ab", "password", null)))
                     .setup(new GuestSetup(
                             "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20))
                     .build())
@@ -140,6 +143,8 @@ class CopiedSettingsTest {
                     .apart(true)
                     .gc(new GcPolicy(60, List.of(GcPolicy.PACK), 20))
                     .idleTimeoutS(30)
+.startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
+.freshDisk(true)
                     .build())
             .build();
 
@@ -169,23 +174,28 @@ class CopiedSettingsTest {
             entry("spec.extras.volumes.readOnly", "a read-only volume is shared and not copied"),
             entry("spec.networks.address", "the host assigns it"),
             entry("spec.networks.cluster", "it excludes a bridge; CopyNetworksTest covers it"),
+            entry("spec.extras.imageVolumes", "replaced by volumes when the image is resolved"),
+            entry("spec.workload.stored.file", "it excludes a name and a bundle; ComposeTest covers it"),
             entry("spec.workload.args", "merged into the command when the image is resolved"),
             entry("spec.workload.entrypoint", "merged into the command when the image is resolved"));
 
-    private static final Map<String, String> OWN_IN_A_COPY = Map.of(
-            "spec.name", "a copy is another VM",
-            "deployment", "a copy is not in the deployment's file",
-            "host", "the request chooses the host",
-            "rules.with", "a relation between the VMs of a deployment",
-            "rules.apart", "a relation between the VMs of a deployment",
-            "spec.networks.mac", "it must be unique",
-            "spec.networks.ports", "the original holds the ports",
-            "spec.extras.volumes.name", "a copy gets its own volume",
-            "spec.extras.folders", "host directories must be granted again");
+    private static final Map<String, String> OWN_IN_A_COPY = Map.ofEntries(
+            entry("rules.startup", "a relation between the VMs of a deployment"),
+            entry("spec.name", "a copy is another VM"),
+            entry("deployment", "a copy is not in the deployment's file"),
+            entry("host", "the request chooses the host"),
+            entry("rules.with", "a relation between the VMs of a deployment"),
+            entry("rules.apart", "a relation between the VMs of a deployment"),
+            entry("spec.networks.mac", "it must be unique"),
+            entry("spec.networks.ports", "the original holds the ports"),
+            entry("spec.extras.volumes.name", "a copy gets its own volume"),
+            entry("spec.extras.folders", "host directories must be granted again"),
+entry("rules.freshDisk", "only a deploy uses it"));
 
     private static final Map<String, String> NOT_IN_A_BUNDLE = Map.ofEntries(
             entry("spec.networks.bridge", "a resource of the host"),
             entry("spec.workload.secrets", "the paths are those of the host"),
+            entry("spec.workload.stored", "the secrets are those of the cluster"),
             entry("spec.hypervisor", "a VM without saved memory runs on any hypervisor"),
             entry("spec.spread", "placement is for each cluster to decide"),
             entry("rules.require", "placement is for each cluster to decide"),
@@ -201,6 +211,8 @@ class CopiedSettingsTest {
             "spec.name", "shown as the key of the entry",
             "spec.extras.shape.sockets", "shown as the length of the list of sockets",
             "spec.boot.kernel", "shown as a description of the kernel",
+            "rules.startup.entry", "the VM's name begins with it",
+            "spec.extras.volumes.populate", "it matters only while the volume is empty",
             "spec.linux", "the image decides it, and 'image inspect' shows it",
             "spec.extras.volumes.sizeMib", "the volume has the current size, and 'volume ls' shows it",
             "spec.extras.volumes.content", "saved state");
@@ -279,7 +291,7 @@ class CopiedSettingsTest {
     void aBundleKeepsEveryPortableSetting() throws BundleException {
         String packed =
                 PackedVm.of(SPEC, "", true).withPolicy(snapshot().policy()).json();
-        PackedVm opened = PackedVm.ofJson(packed, "v.smolmachine").disksAlone().withSecrets(Map.of("key", "/other"));
+        PackedVm opened = PackedVm.ofJson(packed, "v.smolmachine").disksAlone().withSecrets(Map.of("key", "/other", "password", "/another"));
         Map<String, String> reasons = new HashMap<>(OWN_IN_A_COPY);
         reasons.putAll(NOT_IN_A_BUNDLE);
         assertDiffersOnlyIn(

@@ -281,7 +281,7 @@ public record Rules(
             return this;
         }
 
-        Builder freshDisk(Boolean value) {
+        public Builder freshDisk(Boolean value) {
             freshDisk = value;
             return this;
         }
