@@ -139,6 +139,7 @@ class ComposeTest {
         assertContains(run("deploy"), 0, "stardust deployment promote my-app");
         assertEquals("2 1 2", versions("1", "2", "s1"));
         assertContains(run("deploy"), 4, "held after the canaries");
+        user.out("stop my-app-web-1");
         user.at("node-2").out("deployment promote my-app");
         assertEquals("2 2", versions("1", "2"));
         user.type("inspect my-app-web-s1").refused(3);
@@ -170,6 +171,17 @@ class ComposeTest {
             user.type("deployment promote my-app").refused(4, "no held update");
             Files.writeString(directory.resolve("site/name"), "first\n");
 
+            write(PROJECT.formatted(3, 2));
+            assertContains(run("deploy"), 6, "halted");
+            setSecret("token", "halted");
+            assertEquals("halted", awaitDatabase("cat /run/secrets/token"));
+            assertEquals("halted", user.get("/deployments/my-app").at("/summary/status").asText());
+            String rollback = user.type("deployment rollback my-app").ok().err();
+            assertFalse(rollback.contains("running the job"), rollback);
+            assertEquals("1 1", versions("1", "2"));
+            setSecret("token", "one");
+            write(PROJECT.formatted(0, 1));
+
             user.out("migrate my-app-db --to " + (user.of("my-app-db", "host").equals("node-2") ? "node-3" : "node-2"));
             assertEquals(
                     PASSWORD + " one 3145728\n",
@@ -193,6 +205,8 @@ class ComposeTest {
             assertEquals("two", user.shell("my-app-db", "cat /run/secrets/token"));
             user.out("deployment scale my-app web=3");
             assertEquals("1 1", versions("1", "3"));
+            run("deploy").ok();
+            assertEquals("stopped", user.of("my-app-web-3", "state"));
 
             user.shell("my-app-web-1", "touch /tmp/sick");
             user.await("/vms/my-app-web-1", "health", "unhealthy");

@@ -14,16 +14,26 @@ import java.util.stream.IntStream;
 /**
  * Rewrites the short forms of a Compose file, and makes its paths absolute. A list whose items have an identity becomes a map by
  * that identity, so that {@link Overrides} needs few special rules.
- *
- * @param directory the base of relative paths
- * @param home the user's home directory, or null
  */
-record LongForms(Path directory, String home) {
+final class LongForms {
     private static final String RANGE = "([0-9]{1,5})(?:-([0-9]{1,5}))?";
     private static final Pattern PORT = Pattern.compile(
             "(?:(?:(\\[[^\\]]*]|[0-9.]*|[0-9a-fA-F:]*:[0-9a-fA-F:]*):)?(?:" + RANGE + ")?:)?" + RANGE + "(?:/(\\w+))?");
     private static final int MAX_PORT = 65_535;
-    private static final int MAX_PORTS = 2_000;
+    private static final int MAX_PORTS = 20_000;
+
+    private final Path directory;
+    private final String home;
+    private int ports;
+
+    /**
+     * @param directory the base of relative paths
+     * @param home the user's home directory, or null
+     */
+    LongForms(Path directory, String home) {
+        this.directory = directory;
+        this.home = home;
+    }
 
     void apply(Value file) {
         file.get("services").map().values().forEach(this::service);
@@ -62,7 +72,7 @@ record LongForms(Path directory, String home) {
                 names -> names.items == null
                         ? names
                         : keyed(names, (name, all) -> all.put(name.string(), name.newMap())));
-        rewrite(service, "ports", ports -> keyed(ports, LongForms::addPorts));
+        rewrite(service, "ports", list -> keyed(list, this::addPorts));
         rewrite(service, "volumes", volumes -> keyed(volumes, this::addMount));
         rewrite(service, "secrets", secrets -> keyed(secrets, (item, all) -> addFile(item, "/run/secrets/", all)));
         rewrite(service, "configs", configs -> keyed(configs, (item, all) -> addFile(item, "/", all)));
@@ -122,17 +132,17 @@ record LongForms(Path directory, String home) {
         }
     }
 
-    private static void addPorts(Value item, Map<String, Value> all) {
+    private void addPorts(Value item, Map<String, Value> all) {
         for (Value port : item.text == null ? List.of(item) : expand(item)) {
+            if (++ports > MAX_PORTS) {
+                throw item.error("a file cannot have more than " + MAX_PORTS + " ports");
+            }
             all.put(
                     port.get("host_ip").string("0.0.0.0") + ":"
                             + port.get("published").string("") + ":"
                             + port.get("target").string() + "/"
                             + port.get("protocol").string("tcp"),
                     port);
-        }
-        if (all.size() > MAX_PORTS) {
-            throw item.error("a service cannot have more than " + MAX_PORTS + " ports");
         }
     }
 

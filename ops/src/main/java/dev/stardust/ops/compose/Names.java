@@ -36,7 +36,7 @@ final class Names {
         return plain.equals(name) && name.length() <= MAX_SECRET ? name : hashed(plain, name, MAX_SECRET);
     }
 
-    private static String hashed(String plain, String name, int maxLength) {
+    static String hashed(String plain, String name, int maxLength) {
         return plain.substring(0, Math.max(0, Math.min(plain.length(), maxLength - HASH_DIGITS - 1))) + "-"
                 + Sha256.of(name).substring(0, HASH_DIGITS);
     }

@@ -51,6 +51,12 @@ final class ServiceEntry {
         return service.get("deploy").has("replicas") ? service.get("deploy").get("replicas") : scale;
     }
 
+    /** A count would give a single replica another volume than the service has without it. */
+    static boolean hasCount(Value service) {
+        return !replicas(service).isNull() && (replicas(service).number(1) != 1 || service.get("volumes").children()
+                .noneMatch(mount -> mount.get("type").string().equals("volume")));
+    }
+
     Value translate(ServiceNetworks networks, ServiceMounts mounts) {
         Stream.<Runnable>of(
                         this::image,
@@ -100,7 +106,7 @@ final class ServiceEntry {
             inCluster = image.newScalar(
                     image.isNull()
                             ? translation.name + "-" + vm.get("name").text
-                            : Reference.parse(image.string(), "docker.io").imageName());
+                            : translation.imageName(Reference.parse(image.string(), "docker.io")));
         } catch (ClusterException e) {
             throw image.error(e.getMessage());
         }
@@ -158,7 +164,8 @@ final class ServiceEntry {
                     "this cannot work in Stardust: set 'replicas', and 'x-stardust: {placement: {apart: true}}' for one on each host");
         }
         Value replicas = replicas(service);
-        if (!replicas.isNull()) {
+        vm.put("pruneReplicas", true);
+        if (hasCount(service)) {
             vm.put("count", replicas.newScalar(replicas.number(1))).put("spread", true);
         }
         Value limits = deploy.get("resources").get("limits");
@@ -244,6 +251,9 @@ final class ServiceEntry {
         String chosen = restart.string("no").replaceFirst("^false$", "no");
         if (!policy.isNull()) {
             int attempts = policy.get("max_attempts").number(0);
+            if (attempts > 0 && policy.get("condition").string("any").equals("any")) {
+                findings.warn(policy.get("max_attempts").at, path + ".deploy.restart_policy.max_attempts", "has no effect: it needs 'condition: on-failure'");
+            }
             chosen = switch (policy.get("condition").string("any")) {
                 case "none" -> "no";
                 case "any" -> "always";

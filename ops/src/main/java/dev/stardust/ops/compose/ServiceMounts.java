@@ -58,9 +58,11 @@ final class ServiceMounts {
     }
 
     /** {@code /run} is in memory already, and a second tmpfs would hide the secrets. */
-    private static void addTmpfs(Value vm, Value point) {
+    private void addTmpfs(Value vm, Value point) {
         if (!point.string().matches("(/var)?/run/?(:.*)?")) {
             vm.get("tmpfs").items.add(point.newScalar(point.string()));
+        } else if (point.string().matches(".*[:,](size=.*|ro(,.*)?)")) {
+            findings.warn(point.at, "tmpfs", "the options have no effect: /run is always a writable tmpfs");
         }
     }
 
@@ -157,7 +159,7 @@ final class ServiceMounts {
             findings.warn(
                     mount.at,
                     "services." + service + ".volumes",
-                    "each replica gets its own volume " + volume + "-N, so the replicas do not share their files");
+                    "each replica gets its own volume " + volume + "-N, so the replicas share no files, and do not see those in " + volume);
         }
     }
 

@@ -47,6 +47,7 @@ public final class Translation {
 
     private final Map<String, StoredValue> values = new LinkedHashMap<>();
     private final Value document;
+    private final Map<String, Reference> references = new HashMap<>();
 
     private Translation(ComposeOptions options) {
         project = new Project(options);
@@ -113,7 +114,7 @@ public final class Translation {
                             service,
                             project.services().keySet(),
                             Names.NOT_OF_NAMES,
-                            MAX_NAME - name.length() - 1 - (replicas.isNull() ? 0 : REPLICA_SUFFIX)));
+                            MAX_NAME - name.length() - 1 - (ServiceEntry.hasCount(definition) ? REPLICA_SUFFIX : 0)));
         }
     }
 
@@ -148,6 +149,12 @@ public final class Translation {
                             error.message()))
                     .toList());
         }
+    }
+
+    /** The usual name omits the registry, so two references of a project can have the same one. */
+    String imageName(Reference reference) {
+        String usual = reference.imageName();
+        return references.computeIfAbsent(usual, first -> reference).equals(reference) ? usual : Names.hashed(usual, reference.toString(), MAX_NAME);
     }
 
     /** Returns a reference to a value that is stored as a secret of this project. */

@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.Set;
 
 /** VMs whose names were resolved against {@code picture}. */
-record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, LiveChanges verdicts, boolean partial) {
+record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, LiveChanges verdicts, DeployOptions.Purpose purpose) {
     Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, LiveChanges verdicts) {
-        this(picture, vms, resizes, verdicts, false);
+        this(picture, vms, resizes, verdicts, null);
     }
 
     /** Returns some of the VMs, for a deploy that leaves the others alone. */
@@ -20,14 +20,22 @@ record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, Li
                 vms.stream().filter(vm -> names.contains(vm.spec().name())).toList(),
                 withoutShrinking().resizes,
                 verdicts,
-                true);
+                DeployOptions.Purpose.PARTIAL);
+    }
+
+    Resolved forRollback() {
+        return new Resolved(picture, vms, withoutShrinking().resizes, verdicts, DeployOptions.Purpose.ROLLBACK);
+    }
+
+    boolean partial() {
+        return purpose == DeployOptions.Purpose.PARTIAL;
     }
 
     Resolved(Picture picture, List<VmEntry> vms) {
         this(picture, vms, List.of(), LiveChanges.NONE);
     }
 
-    /** Returns the same VMs for a rollback, which leaves a disk that has grown as large as it is. */
+    /** Returns the same VMs for a stored revision, which leaves a disk that has grown as large as it is. */
     Resolved withoutShrinking() {
         return new Resolved(
                 picture,

@@ -39,7 +39,7 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                 scaled,
                 wanted.resizes(),
                 wanted.verdicts().live(),
-                wanted.partial());
+                wanted.purpose());
     }
 
     CompletionStage<Resolved> withLiveChanges(
@@ -51,7 +51,7 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                         wanted.vms(),
                         options(spec, wanted, revision, null, scaled))
                 .thenApply(verdicts ->
-                        new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts, wanted.partial()));
+                        new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts, wanted.purpose()));
     }
 
     static Plan describe(Resolved wanted, String deployment, List<VmChange> changes) {

@@ -88,9 +88,9 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
         }
 
         private CompletionStage<Void> roll(String deployment, List<Vm> users) {
-            Map.Entry<Integer, Revision> last = deployment.isEmpty()
-                    ? null
-                    : Revision.all(picture, deployment).lastEntry();
+            Picture now = node.get().catalog().now();
+            Map.Entry<Integer, Revision> last = deployment.isEmpty() ? null : Revision.all(now, deployment).lastEntry();
+            Optional<RolloutEntry> rollout = now.find(Kind.ROLLOUTS, deployment);
             if (last != null
                     && SecretReferences.namedBy(List.of(last.getValue())).stream()
                             .anyMatch(key -> key.startsWith(secret.name() + "@"))) {
@@ -99,8 +99,12 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
                                 + " keeps its value, because its file names a version. For a Compose file, change the value there and deploy it");
                 return CompletableFuture.completedStage(null);
             }
+            if (rollout.filter(RolloutEntry::unfinished).isPresent()) {
+                throw new ClusterException(ErrorCode.CONFLICT, "its update is unfinished. Wait for it, or promote or roll back its canaries");
+            }
+            // The VMs of a halted deploy keep their revisions.
             Predicate<String> inFile =
-                    last == null ? vm -> false : last.getValue().vmNames();
+                    last == null || rollout.isPresent() ? vm -> false : last.getValue().vmNames();
             Set<String> rolled = new TreeSet<>();
             CompletionStage<Void> done = CompletableFuture.completedStage(null);
             for (Vm vm : users) {

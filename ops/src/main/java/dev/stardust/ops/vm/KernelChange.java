@@ -148,7 +148,7 @@ public record KernelChange(Supplier<Member> node) {
         }
         if (entry.awaitsHost()
                 || picture.find(Kind.ROLLOUTS, entry.deployment())
-                        .filter(RolloutEntry::active)
+                        .filter(RolloutEntry::unfinished)
                         .isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,

@@ -2,6 +2,7 @@ package dev.stardust.ops.compose;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -122,6 +123,28 @@ final class TranslationTest {
                 List.of("db cannot fail over: it has no restart policy. Add 'restart: unless-stopped'"),
                 translation.limits());
         assertEquals(List.of(), translation.warnings());
+    }
+
+    @Test
+    void keepsTheImagesOfTwoRegistriesApartAndTheVolumeOfOneReplica() throws IOException {
+        Map<String, VmSpec> vms = vms(translate(
+                """
+                services:
+                  a: {image: "ghcr.io/team/app", scale: 1, volumes: ["data:/data"]}
+                  b: {image: "quay.io/team/app", scale: 1}
+                volumes: {data: }
+                """));
+
+        assertEquals("my-app-data", vms.get("my-app-a").extras().volumes().get(0).name());
+        assertNotEquals(vms.get("my-app-a").disks(), vms.get("my-app-b-1").disks());
+    }
+
+    @Test
+    void refusesPortRangesThatAliasesMultiply() {
+        assertRefused(
+                "x-s: &s {image: a, ports: [1-2000]}\nservices:\n"
+                        + IntStream.range(0, 10_000).mapToObj(i -> "  s" + i + ": *s\n").collect(Collectors.joining()),
+                "more than 20000 ports");
     }
 
     @Test

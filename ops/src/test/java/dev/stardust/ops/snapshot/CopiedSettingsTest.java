@@ -144,7 +144,7 @@ class CopiedSettingsTest {
                     .gc(new GcPolicy(60, List.of(GcPolicy.PACK), 20))
                     .idleTimeoutS(30)
 .startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
-.freshDisk(true)
+.freshDisk(true).pruneReplicas(true)
                     .build())
             .build();
 
@@ -190,7 +190,8 @@ class CopiedSettingsTest {
             entry("spec.networks.ports", "the original holds the ports"),
             entry("spec.extras.volumes.name", "a copy gets its own volume"),
             entry("spec.extras.folders", "host directories must be granted again"),
-entry("rules.freshDisk", "only a deploy uses it"));
+entry("rules.freshDisk", "only a deploy uses it"),
+entry("rules.pruneReplicas", "only a deploy uses it"));
 
     private static final Map<String, String> NOT_IN_A_BUNDLE = Map.ofEntries(
             entry("spec.networks.bridge", "a resource of the host"),
@@ -211,6 +212,7 @@ entry("rules.freshDisk", "only a deploy uses it"));
             "spec.name", "shown as the key of the entry",
             "spec.extras.shape.sockets", "shown as the length of the list of sockets",
             "spec.boot.kernel", "shown as a description of the kernel",
+"rules.pruneReplicas", "it concerns the other VMs of the entry",
             "rules.startup.entry", "the VM's name begins with it",
             "spec.extras.volumes.populate", "it matters only while the volume is empty",
             "spec.linux", "the image decides it, and 'image inspect' shows it",

@@ -53,6 +53,28 @@ final class ApplicationPlan {
         }
     }
 
+    /** A deploy of some VMs must neither undo a later deploy, nor continue a halted one without its jobs. */
+    static void requireCurrent(Picture picture, String deployment, Revision file) {
+        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
+        if (last == null || !last.getValue().describesSameVms(file) || picture.find(Kind.ROLLOUTS, deployment).isPresent()) {
+            throw new ClusterException(ErrorCode.CONFLICT, "deployment " + deployment + " was changed at the same time");
+        }
+    }
+
+    /** Returns a test of whether a VM that is not in the file belongs to an entry with {@code pruneReplicas}. */
+    static Predicate<String> surplus(List<VmEntry> wanted) {
+        Set<String> entries = wanted.stream()
+                .filter(vm -> vm.ruled().pruneReplicas() != null)
+                .map(vm -> vm.spec().name())
+                .flatMap(vm -> Stream.of(vm, withoutNumber(vm)))
+                .collect(Collectors.toSet());
+        return vm -> entries.contains(vm) || entries.contains(withoutNumber(vm));
+    }
+
+    private static String withoutNumber(String vm) {
+        return vm.replaceFirst("-[0-9]+$", "");
+    }
+
     /**
      * Returns the extra replicas that serve while the others restart. A replica with a writable volume gets none, because
      * the extra one would not have its data.

@@ -20,7 +20,7 @@ import java.util.TreeSet;
  *     otherwise empty
  * @param resizes the disks whose size differs from the file's
  * @param live the VMs whose hosts can apply the change without a restart
- * @param partial whether the request lists only some VMs of the file, whose images stay as they are
+ * @param purpose null for a request that is no more than a deploy of its file
  */
 public record DeployOptions(
         boolean prune,
@@ -32,7 +32,15 @@ public record DeployOptions(
         Set<String> scaled,
         List<DiskResize> resizes,
         Set<String> live,
-        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean partial) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Purpose purpose) {
+    /** Internal: not part of the supported API. */
+    public enum Purpose {
+        /** The request lists only some VMs of the current revision, whose images stay as they are. */
+        PARTIAL,
+        /** Existing jobs do not run, because an earlier migration may fail on the data of a later one. */
+        ROLLBACK
+    }
+
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
@@ -47,7 +55,7 @@ public record DeployOptions(
             Set<String> scaled,
             List<DiskResize> resizes,
             Set<String> live) {
-        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, false);
+        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, null);
     }
 
     /** Options that restart every changed VM. */
@@ -95,6 +103,10 @@ public record DeployOptions(
         scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // Older nodes do not send this field.
         resizes = resizes == null ? List.of() : List.copyOf(resizes);
         live = live == null ? Set.of() : new TreeSet<>(live);
+    }
+
+    boolean partial() {
+        return purpose == Purpose.PARTIAL;
     }
 
     boolean reaches(String vm) {

@@ -154,6 +154,9 @@ public final class DeploymentPlan {
         if (!options.back()) {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
         }
+        if (options.partial()) {
+            ApplicationPlan.requireCurrent(picture, deployment, options.revision());
+        }
         List<Step> unplaced = new ArrayList<>(plan.stepsOf(plan.volumes.vms()));
         unplaced.addAll(plan.stepsOf(ApplicationPlan.surge(options.update(), unplaced, plan.volumes.vms())));
         ContainerRules.requireAdmissible(
@@ -358,6 +361,7 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
+        Predicate<String> isSurplus = ApplicationPlan.surplus(options.partial() || !options.scaled().isEmpty() ? List.of() : volumes.vms());
         for (String name :
                 deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
             Placement place = picture.placements().get(name);
@@ -365,7 +369,8 @@ public final class DeploymentPlan {
                 VmEntry entry = picture.vms().get(name);
                 // A halted update leaves its extra replicas behind.
                 boolean stops = (options.prune() && options.reaches(name))
-                        || entry.ruled().has(Startup.Role.SURGE);
+                        || entry.ruled().has(Startup.Role.SURGE)
+                        || isSurplus.test(name);
                 steps.add(new Step(
                         VmChange.of(name, place.host(), stops ? VmChange.Kind.STOP : VmChange.Kind.GONE),
                         entry,
@@ -442,7 +447,7 @@ public final class DeploymentPlan {
                 null);
         boolean ordered = !options.back()
                 && volumes.vms().stream().anyMatch(vm -> vm.ruled().startup() != null);
-        return new Rollout(deployment, ordered ? entry.inOrder() : entry, steps, stored, picture);
+        return new Rollout(deployment, ordered ? entry.inOrder(options.purpose() == DeployOptions.Purpose.ROLLBACK ? RolloutEntry.Order.WITHOUT_JOBS : RolloutEntry.Order.WITH_JOBS) : entry, steps, stored, picture);
     }
 
     /**

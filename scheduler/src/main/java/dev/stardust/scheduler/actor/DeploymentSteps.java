@@ -76,6 +76,7 @@ final class DeploymentSteps {
     private final Set<DeploymentPlan.Step> started = new HashSet<>();
     private final Update update;
     private final boolean ordered;
+    private final Predicate<DeploymentPlan.Step> skipped;
     private final DeployOrder order;
     private final int total;
 
@@ -101,11 +102,15 @@ final class DeploymentSteps {
 
     /** @param update the rolling update settings; null to change all VMs at once */
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
-        this(steps, update, false);
+        this(steps, update, false, step -> false);
     }
 
-    /** @param ordered whether the VMs follow their dependencies */
-    DeploymentSteps(List<DeploymentPlan.Step> steps, Update update, boolean ordered) {
+    /**
+     * @param ordered whether the VMs follow their dependencies
+     * @param skipped accepts the jobs that do not run
+     */
+    DeploymentSteps(List<DeploymentPlan.Step> steps, Update update, boolean ordered, Predicate<DeploymentPlan.Step> skipped) {
+        this.skipped = skipped;
         this.steps = List.copyOf(steps);
         this.update = update;
         this.ordered = ordered;
@@ -118,9 +123,9 @@ final class DeploymentSteps {
 
     private boolean isReported(DeploymentPlan.Step step) {
         VmChange.Kind kind = step.change().kind();
-        return kind == VmChange.Kind.NEW
+        return !skipped.test(step) && (kind == VmChange.Kind.NEW
                 || kind == VmChange.Kind.RESTART
-                || (kind == VmChange.Kind.SAME && isJob(step));
+                || (kind == VmChange.Kind.SAME && isJob(step)));
     }
 
     private boolean isJob(DeploymentPlan.Step step) {

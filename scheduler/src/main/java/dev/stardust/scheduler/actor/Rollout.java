@@ -169,6 +169,11 @@ final class Rollout {
         return entry.ordered() != null;
     }
 
+    /** Whether a job only gets its entry, and does not run. */
+    boolean skips(Step step) {
+        return entry.ordered() == RolloutEntry.Order.WITHOUT_JOBS && step.has(Startup.Role.JOB) && step.before() != null;
+    }
+
     boolean isStored() {
         return stored;
     }
@@ -196,7 +201,7 @@ final class Rollout {
         return isResumed() && step.change().kind() == VmChange.Kind.RESTART && found.get(step.vm()) != Stage.WAITING;
     }
 
-    /** Whether an earlier leader saw the changed VM healthy. */
+    /** Whether an earlier leader saw the VM healthy. */
     boolean wasHealthy(Step step) {
         return isResumed() && found.get(step.vm()) == Stage.HEALTHY;
     }
@@ -321,9 +326,9 @@ final class Rollout {
                 : reached;
     }
 
-    /** Records that a changed VM is healthy or that a job has completed, so that the next leader does not wait for it again. */
+    /** Records that a VM is healthy or that a job has completed, so that the next leader does not wait for it again. */
     Change<Void> markHealthy(Picture now, Step step) {
-        boolean recorded = stored && (step.change().kind() == VmChange.Kind.RESTART || step.has(Startup.Role.JOB));
+        boolean recorded = stored && (step.change().kind() == VmChange.Kind.RESTART || step.has(Startup.Role.JOB) || (isOrdered() && step.change().kind() == VmChange.Kind.NEW));
         return change(now, step, recorded ? List.of(record(step, Stage.HEALTHY, step.before())) : List.of());
     }
 

@@ -52,7 +52,7 @@ final class RolloutExecutor {
         this.rollout = rollout;
         this.writer = new RolloutWriter(catalog, rollout);
         this.progress = progress;
-        this.steps = new DeploymentSteps(rollout.steps(), rollout.update(), rollout.isOrdered());
+        this.steps = new DeploymentSteps(rollout.steps(), rollout.update(), rollout.isOrdered(), rollout::skips);
         this.requests = new RolloutRequests(catalog, hosts, rollout, writer);
         this.waits = new RolloutWaits(catalog, hosts, rollout, writer, steps.order());
     }
@@ -152,7 +152,7 @@ final class RolloutExecutor {
         if (steps.halted()) {
             String why = steps.firstFailure();
             return each(
-                            Rollout.deleting(steps.unstarted()),
+                            Rollout.deleting(steps.unstarted().stream().filter(step -> !rollout.wasHealthy(step)).toList()),
                             batch -> writer.write("removing the VMs that were not started", batch))
                     .thenCompose(removed -> writer.write("halting an update", picture -> rollout.halt(picture, why)));
         }
@@ -200,11 +200,16 @@ final class RolloutExecutor {
         if (!waits.isNeeded(order)) {
             return limited(() -> requests.execute(order));
         }
-        if (rollout.wasHealthy(step)) {
+        if (rollout.skips(step)) {
+            return limited(() -> requests.applyEntry(step).thenApply(written -> VmReply.done(step.vm())));
+        }
+        boolean checked = rollout.wasHealthy(step);
+        // A user may have stopped a VM while its update was held.
+        if (checked && (!rollout.isOrdered() || step.has(Startup.Role.JOB))) {
             return CompletableFuture.completedStage(VmReply.done(step.vm()));
         }
         return limited(() -> waits.observe(step, () -> requests.execute(order)))
-                .thenCompose(outcome -> waits.await(step, outcome));
+                .thenCompose(outcome -> checked && outcome.isUntouched() ? CompletableFuture.completedStage(outcome.reply()) : waits.await(step, outcome));
     }
 
     /**

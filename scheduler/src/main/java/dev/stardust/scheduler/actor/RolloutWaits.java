@@ -29,7 +29,11 @@ final class RolloutWaits {
     private static final int BOOT_S = 300;
 
     /** The response to a start, and the VM's status before and after it. */
-    record Outcome(Optional<VmView> before, VmReply reply, Optional<VmView> after) {}
+    record Outcome(Optional<VmView> before, VmReply reply, Optional<VmView> after) {
+        boolean isUntouched() {
+            return before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
+        }
+    }
 
     /** Takes the VM's status, which is null if its host reports none, and the time. Returns empty while undecided. */
     private interface Gate extends BiFunction<VmView, Long, Optional<VmReply>> {}
@@ -90,7 +94,7 @@ final class RolloutWaits {
             return new JobGate(step.vm(), nowMs())::observe;
         }
         boolean untouched = step.change().kind() == VmChange.Kind.SAME
-                && outcome.before().map(VmView::sinceMs).equals(outcome.after().map(VmView::sinceMs));
+                && outcome.isUntouched();
         if (untouched && (awaited != Condition.HEALTHY || outcome.after().isEmpty())) {
             return null;
         }

@@ -48,7 +48,7 @@ final class DeployOrderTest {
         wanted.forEach(vm -> add(vm, kinds["dsw".indexOf(vm.spec().name().charAt(0))]));
         update = file.update();
         ApplicationPlan.surge(update, plan, wanted).forEach(vm -> add(vm, VmChange.Kind.NEW));
-        return new DeploymentSteps(plan, update, true);
+        return new DeploymentSteps(plan, update, true, step -> false);
     }
 
     private void add(VmEntry vm, VmChange.Kind kind) {

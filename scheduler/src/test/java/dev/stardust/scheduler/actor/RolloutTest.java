@@ -504,4 +504,16 @@ final class RolloutTest {
         complete(next);
         assertEquals(List.of("2", "2"), revisions());
     }
+
+    @Test
+    void aPromotionKnowsWhichNewVmsWereHealthy() throws Exception {
+        complete(begin(file("update: {canary: 1}", 2, 64)));
+        Rollout first = begin(file("update: {canary: 1}", 3, 128));
+        commit(first.markHealthy(now(), first.steps().get(2)));
+        commit(first.hold());
+
+        commit(new Promote("d", false, null).plan(now()).change());
+        Rollout next = resumed();
+        assertEquals(List.of(false, false, true), next.steps().stream().map(next::wasHealthy).toList());
+    }
 }

@@ -15,7 +15,7 @@ import dev.stardust.vm.spec.Update;
  * @param note how it came about, for the history
  * @param failure why it rolls back or has halted, or null
  * @param unwritten true until a large deploy has written the entries of its new and changed VMs; else null
- * @param ordered true if its VMs have a {@link dev.stardust.vm.spec.Startup}; else null
+ * @param ordered null unless its VMs have a {@link dev.stardust.vm.spec.Startup}
  */
 public record RolloutEntry(
         String id,
@@ -28,7 +28,13 @@ public record RolloutEntry(
         String note,
         String failure,
         Boolean unwritten,
-        Boolean ordered) {
+        Order ordered) {
+    /** Whether the jobs that exist run again. */
+    public enum Order {
+        WITH_JOBS,
+        WITHOUT_JOBS
+    }
+
     /** Creates the entry of a deploy that was written in one transaction. */
     public RolloutEntry(
             String id,
@@ -60,9 +66,9 @@ public record RolloutEntry(
     }
 
     /** Returns the entry of a deploy that follows the dependencies of its VMs. */
-    public RolloutEntry inOrder() {
+    public RolloutEntry inOrder(Order order) {
         return new RolloutEntry(
-                id, state, update, changes, previous, revision, previousSize, note, failure, unwritten, true);
+                id, state, update, changes, previous, revision, previousSize, note, failure, unwritten, order);
     }
 
     /** Whether each changed VM gets its new entry only when its turn comes. */

@@ -25,6 +25,7 @@ import java.util.regex.Pattern;
  * @param idleTimeoutS after how many idle seconds the VM sleeps, or null
  * @param startup the VM's place in its deployment; null if the file has no dependency, job, canary or surge
  * @param freshDisk true if a deploy resets the VM's disks when their image has changed, otherwise null
+ * @param pruneReplicas true if a deploy stops the VMs that the entry's count no longer includes, otherwise null
  */
 public record Rules(
         Restart restart,
@@ -39,7 +40,8 @@ public record Rules(
         GcPolicy gc,
         @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS,
         @JsonInclude(JsonInclude.Include.NON_NULL) Startup startup,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean freshDisk) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean freshDisk,
+@JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE = builder().build();
 
@@ -91,7 +93,7 @@ public record Rules(
             Map<String, String> prefer,
             String with,
             boolean apart) {
-        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null);
+        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null);
     }
 
     /** Whether the VM has that role in its deployment. Internal: not part of the supported API. */
@@ -139,6 +141,7 @@ public record Rules(
                 .gc(GcPolicy.read(vm))
                 .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
                 .freshDisk(vm.flag("freshDisk", false) ? true : null)
+.pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
                 .build();
         place.finish();
         return rules;
@@ -168,6 +171,7 @@ public record Rules(
                 .idleTimeoutS(source.apply("idleTimeout").idleTimeoutS)
                 .startup(own.startup)
                 .freshDisk(own.freshDisk)
+.pruneReplicas(own.pruneReplicas)
                 .build();
     }
 
@@ -200,7 +204,8 @@ public record Rules(
                 .gc(gc)
                 .idleTimeoutS(idleTimeoutS)
                 .startup(startup)
-                .freshDisk(freshDisk);
+                .freshDisk(freshDisk)
+.pruneReplicas(pruneReplicas);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -218,6 +223,7 @@ public record Rules(
         private Integer idleTimeoutS;
         private Startup startup;
         private Boolean freshDisk;
+private Boolean pruneReplicas;
 
         private Builder() {}
 
@@ -281,6 +287,11 @@ public record Rules(
             return this;
         }
 
+        public Builder pruneReplicas(Boolean value) {
+            pruneReplicas = value;
+            return this;
+        }
+
         public Builder freshDisk(Boolean value) {
             freshDisk = value;
             return this;
@@ -300,7 +311,7 @@ public record Rules(
                     gc,
                     idleTimeoutS,
                     startup,
-                    freshDisk);
+freshDisk, pruneReplicas);
         }
     }
 }
