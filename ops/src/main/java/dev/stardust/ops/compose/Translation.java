@@ -1,5 +1,7 @@
 package dev.stardust.ops.compose;
 
+import java.util.HashMap;
+import dev.stardust.chunk.oci.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.DeploymentSpec;

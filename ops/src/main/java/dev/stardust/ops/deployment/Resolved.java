@@ -1,5 +1,6 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.scheduler.actor.LiveChanges;
 import dev.stardust.vm.catalog.Picture;

@@ -1,5 +1,7 @@
 package dev.stardust.ops.secret;
 
+import dev.stardust.vm.catalog.RolloutEntry;
+import java.util.Optional;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;

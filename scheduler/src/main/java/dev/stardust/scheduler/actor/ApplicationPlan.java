@@ -1,5 +1,10 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import java.util.Set;
+import java.util.function.Predicate;
+import dev.stardust.vm.catalog.Revision;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.function.Predicate;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.function.Predicate;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.spec.Startup;

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
