@@ -121,7 +121,7 @@ final class DeployOrderTest {
                 rounds(steps, steps.begin(), ""));
         assertTrue(steps.held());
 
-        DeploymentSteps back = new DeploymentSteps(plan, update.withoutCanary(), true);
+        DeploymentSteps back = new DeploymentSteps(plan, update.withoutCanary(), true, step -> false);
         assertEquals(List.of("BACK web-1, BACK web-2"), rounds(back, back.resume(plan.subList(0, 2), "rejected"), ""));
         back.undone(true);
         assertTrue(back.rolledBackAsAsked());
