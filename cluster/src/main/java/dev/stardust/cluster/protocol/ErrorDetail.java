@@ -21,6 +21,12 @@ public record ErrorDetail(Kind kind, @JsonInclude(JsonInclude.Include.NON_NULL) 
         UNKNOWN_HOST,
         TLS_HANDSHAKE,
         TOKEN_REJECTED,
+        /** The token is valid, but lacks a right. */
+        FORBIDDEN,
+        /** The caller's address has presented too many wrong tokens. */
+        TOO_MANY_FAILURES,
+        /** The calling node's host was removed from the cluster. */
+        HOST_REMOVED,
         /** The node cannot rejoin its cluster until a majority of the voters runs. */
         NO_MAJORITY,
         /** The change is possible only while the VM is stopped. */

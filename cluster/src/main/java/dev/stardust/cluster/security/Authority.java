@@ -57,7 +57,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
 
     private static final Duration LIFE = Duration.ofDays(30L * 365);
     private static final String CERTIFICATE = "CERTIFICATE";
-    private static final String KEY = "PRIVATE KEY";
+    static final String KEY = "PRIVATE KEY";
     private static final int PEM_LINE = 64;
     private static final int SERIAL_BITS = 127;
     private static final SecureRandom RANDOM = new SecureRandom();
@@ -122,10 +122,34 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         }.build(PrivateKeyFactory.createKey(key.getEncoded()));
     }
 
-    /** Issues a key and a certificate for the node at that address. */
-    KeyStore.PrivateKeyEntry issue(String address, Instant now, Duration life) {
+    /**
+     * Returns the certificate of a successor as this CA signs it, as PEM. With it in a node's chain, clients that still trust
+     * this CA keep working for that time. Internal: not part of the supported API.
+     */
+    public String crossSign(Authority next, Instant now, Duration life) {
         try {
-            KeyPair pair = pair();
+            KeyPair pair = new KeyPair(next.certificate.getPublicKey(), next.key);
+            JcaX509ExtensionUtils identifiers = new JcaX509ExtensionUtils();
+            return pem(CERTIFICATE, encoded(signed(
+                    builder(certificate.getSubjectX500Principal(), next.certificate.getSubjectX500Principal(), pair, now, life)
+                            .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
+                            .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign))
+                            .addExtension(Extension.subjectKeyIdentifier, false, identifiers.createSubjectKeyIdentifier(pair.getPublic()))
+                            .addExtension(Extension.authorityKeyIdentifier, false, identifiers.createAuthorityKeyIdentifier(certificate.getPublicKey())),
+                    key)));
+        } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
+            throw new IllegalStateException("cannot sign the next certificate authority", e);
+        }
+    }
+
+    /** Returns the fingerprint of the CA's key. Internal: not part of the supported API. */
+    public String fingerprint() {
+        return Trust.fingerprint(certificate.getPublicKey());
+    }
+
+    /** Issues a certificate for the key of the node at that address. */
+    KeyStore.PrivateKeyEntry issue(KeyPair pair, String address, Instant now, Duration life) {
+        try {
             JcaX509ExtensionUtils identifiers = new JcaX509ExtensionUtils();
             KeyPurposeId[] purposes = {KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth};
             X500Principal subject = new X500Principal("CN=Stardust node");
@@ -159,7 +183,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
                 .toArray(GeneralName[]::new));
     }
 
-    private static KeyPair pair() throws GeneralSecurityException {
+    static KeyPair pair() throws GeneralSecurityException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec("secp256r1"));
         return generator.generateKeyPair();
@@ -201,7 +225,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         }
     }
 
-    private static String pem(String kind, byte[] bytes) {
+    static String pem(String kind, byte[] bytes) {
         return "-----BEGIN " + kind + "-----\n"
                 + Base64.getMimeEncoder(PEM_LINE, new byte[] {'\n'}).encodeToString(bytes) + "\n-----END " + kind
                 + "-----\n";
@@ -219,7 +243,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         }
     }
 
-    private static byte[] part(String kind, String text) {
+    static byte[] part(String kind, String text) {
         String begin = "-----BEGIN " + kind + "-----";
         int from = text.indexOf(begin);
         int to = text.indexOf("-----END " + kind, Math.max(0, from));

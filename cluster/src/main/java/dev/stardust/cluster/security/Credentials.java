@@ -1,5 +1,6 @@
 package dev.stardust.cluster.security;
 
+import java.util.Set;
 import java.net.Socket;
 import java.security.KeyStore;
 import java.security.Principal;
@@ -31,17 +32,21 @@ public final class Credentials extends X509ExtendedKeyManager {
     private static final Duration RENEWED_AFTER = Duration.ofDays(1);
     private static final Duration LIFE = Duration.ofDays(30);
 
-    private final Authority authority;
+    private final HostKey key;
     private final String address;
     private final TlsStage stage;
     private final Supplier<Instant> clock;
-    private final X509TrustManager trust;
+    private final PeerTrust trust = new PeerTrust();
     private final SSLContext context;
 
     /** Aliases are never reused, because TLS libraries cache the key of each alias. */
     private final Deque<Map.Entry<String, KeyStore.PrivateKeyEntry>> issued = new ArrayDeque<>();
 
     private Instant issuedAt;
+    private volatile Authority authority;
+
+    /** The CA's certificate as its predecessor has signed it, or null. */
+    private X509Certificate crossSigned;
 
     /** Creates the credentials of the node at that address, with TLS required. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock) {
@@ -50,11 +55,17 @@ public final class Credentials extends X509ExtendedKeyManager {
 
     /** Creates the credentials of a node at the given TLS stage. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock, TlsStage stage) {
+        this(authority, address, clock, stage, HostKey.create());
+    }
+
+    /** Creates the credentials of a node with its host's key. Internal: not part of the supported API. */
+    public Credentials(Authority authority, String address, Supplier<Instant> clock, TlsStage stage, HostKey key) {
+        this.key = key;
         this.stage = stage;
         this.authority = authority;
         this.address = address;
         this.clock = clock;
-        trust = Trust.in(authority.certificate());
+        trust.trust(authority.certificate());
         context = Trust.context(this, trust);
     }
 
@@ -65,6 +76,23 @@ public final class Credentials extends X509ExtendedKeyManager {
 
     public Authority authority() {
         return authority;
+    }
+
+    String address() {
+        return address;
+    }
+
+    /** Uses another CA for new connections. Internal: not part of the supported API. */
+    public synchronized void rotate(Authority next, X509Certificate signedByPrevious) {
+        authority = next;
+        crossSigned = signedByPrevious;
+        issuedAt = null;
+        trust.trust(next.certificate());
+    }
+
+    /** From now on, trusts only the nodes with these key fingerprints, and disconnects all others. Internal: not part of the supported API. */
+    public void admitOnly(Set<String> keys) {
+        trust.admitOnly(keys);
     }
 
     public X509TrustManager trust() {
@@ -90,13 +118,19 @@ public final class Credentials extends X509ExtendedKeyManager {
         }
         Instant now = clock.get();
         if (issuedAt == null || Duration.between(issuedAt, now).abs().compareTo(RENEWED_AFTER) >= 0) {
-            issued.addFirst(Map.entry(UUID.randomUUID().toString(), authority.issue(address, now, LIFE)));
+            issued.addFirst(Map.entry(UUID.randomUUID().toString(), issue(now)));
             issuedAt = now;
             if (issued.size() > 2) {
                 issued.removeLast();
             }
         }
         return issued.getFirst().getKey();
+    }
+
+    private KeyStore.PrivateKeyEntry issue(Instant now) {
+        KeyStore.PrivateKeyEntry own = authority.issue(key.pair(), address, now, LIFE);
+        return new KeyStore.PrivateKeyEntry(own.getPrivateKey(),
+                Stream.concat(Stream.of(own.getCertificateChain()), Stream.ofNullable(crossSigned)).toArray(X509Certificate[]::new));
     }
 
     private synchronized Optional<KeyStore.PrivateKeyEntry> entry(String alias) {

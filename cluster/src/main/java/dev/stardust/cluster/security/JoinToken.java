@@ -18,7 +18,7 @@ import javax.net.ssl.SSLContext;
  *
  * @param untilS the expiry, in seconds since 1970
  * @param authority the SHA-256 of the CA certificate, in hex
- * @param proof the HMAC of the preceding parts under the CA key, in hex
+ * @param proof the HMAC of the preceding parts under the CA key, or a random secret, in hex
  */
 public record JoinToken(long untilS, String authority, String proof) {
     private static final Pattern FORM = Pattern.compile("sdj1\\.([0-9]{1,12})\\.([0-9a-f]{64})\\.([0-9a-f]{64})");
@@ -43,13 +43,18 @@ public record JoinToken(long untilS, String authority, String proof) {
         return new JoinToken(Long.parseLong(parts.group(1)), parts.group(2), parts.group(3));
     }
 
+    /** Creates a token that only an entry in the cluster state makes valid. Internal: not part of the supported API. */
+    public static JoinToken random(Authority by, Instant until) {
+        return new JoinToken(until.getEpochSecond(), hash(by.certificate()), Digests.randomHex());
+    }
+
+    /** Returns the name under which the cluster state stores this token. Internal: not part of the supported API. */
+    public String id() {
+        return Digests.sha256(text().getBytes(StandardCharsets.US_ASCII));
+    }
+
     private static String hash(X509Certificate certificate) {
-        try {
-            return HexFormat.of()
-                    .formatHex(MessageDigest.getInstance("SHA-256").digest(Authority.encoded(certificate)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        return Digests.sha256(Authority.encoded(certificate));
     }
 
     /** Throws REFUSED unless this CA issued the token and it has not expired. */
@@ -58,7 +63,7 @@ public record JoinToken(long untilS, String authority, String proof) {
         if (!MessageDigest.isEqual(right, text().getBytes(StandardCharsets.US_ASCII))) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the join token does not belong to this cluster: run 'stardust cluster token' on a member"
+                    "the join token does not belong to this cluster, or is no longer valid: run 'stardust cluster token' on a member"
                             + " of this cluster to get one");
         }
         if (now.getEpochSecond() >= untilS) {

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.security;
 
+import java.security.PublicKey;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -101,6 +102,11 @@ public final class Trust {
         return certificates.isEmpty() ? List.of(decode(bytes)) : certificates;
     }
 
+    /** Returns the SHA-256 of a public key, in hex. Internal: not part of the supported API. */
+    public static String fingerprint(PublicKey key) {
+        return Digests.sha256(key.getEncoded());
+    }
+
     private static X509Certificate decode(byte[] der) throws CertificateException {
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
@@ -108,9 +114,9 @@ public final class Trust {
 
     /**
      * Returns a context for a client that knows only the hash of the CA certificate. The node sends that certificate in
-     * its chain.
+     * its chain. Internal: not part of the supported API.
      */
-    static SSLContext pinned(Predicate<X509Certificate> isAuthority) {
+    public static SSLContext pinned(Predicate<X509Certificate> isAuthority) {
         return context(null, new X509TrustManager() {
             @Override
             public void checkServerTrusted(X509Certificate[] chain, String type) throws CertificateException {
@@ -118,7 +124,7 @@ public final class Trust {
                                 .filter(isAuthority)
                                 .findFirst()
                                 .orElseThrow(() -> new CertificateException(
-                                        "the node belongs to a different cluster than the join token")))
+                                        "the node belongs to a different cluster than expected, or its CA was rotated")))
                         .checkServerTrusted(chain, type);
             }
 

@@ -1,5 +1,8 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.protocol.ErrorDetail;
+import java.util.Objects;
+import java.util.function.Supplier;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -32,7 +35,7 @@ import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
 /**
  * The HTTP server of a node, which serves the JSON API under {@code /v1}. It runs outside the actor system, so it
- * survives a restart of the actors. Requests must carry the node's API token as a bearer token.
+ * survives a restart of the actors. Requests must carry the root token or a named token as a bearer token.
  */
 public final class ApiServer implements AutoCloseable {
     /** The header that carries the name of a deployment file, and the {@link Call} parameter that holds its value. */
@@ -45,9 +48,11 @@ public final class ApiServer implements AutoCloseable {
     private static final long MAX_WAIT_MS = 30_000;
     private static final int MAX_BODY_BYTES = 4 << 20;
     private static final int MAX_THREADS = 24;
+    private static final String CALLER = "stardust.caller";
 
     private final Routes routes;
     private final Door door;
+    private final Authenticator authenticator;
     private final EventStreamWriter streams = new EventStreamWriter();
     private final Javalin server;
     private String host;
@@ -75,6 +80,7 @@ public final class ApiServer implements AutoCloseable {
     private ApiServer(Routes routes, Door door, Optional<MonitoringEndpoints> monitoring) {
         this.routes = routes;
         this.door = door;
+        authenticator = new Authenticator(door);
         this.server = Javalin.create(config -> {
             config.showJavalinBanner = false;
             config.startupWatcherEnabled = false;
@@ -85,7 +91,7 @@ public final class ApiServer implements AutoCloseable {
             config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, door, host, port));
         });
         server.before("/v1/*", this::authorize);
-        monitoring.ifPresent(endpoints -> endpoints.addTo(server, this::mayCarryToken));
+        monitoring.ifPresent(endpoints -> endpoints.addTo(server, authenticator::mayCarryToken));
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
         server.error(HttpStatus.CONTENT_TOO_LARGE, ctx -> {
             fail(
@@ -105,8 +111,12 @@ public final class ApiServer implements AutoCloseable {
             }
         });
         JobTracker jobs = routes.jobs();
-        routes.on(Api.JOB, call -> jobs.get(call.word("job")).awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS)));
-        routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"))));
+        routes.on(Api.JOB, call -> {
+            Job job = jobs.get(call.word("job"), call.caller());
+            job.requireReadable(call.caller());
+            return job.awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS));
+        });
+        routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"), call.caller())));
         routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
         routes.operations().forEach(this::serve);
     }
@@ -130,22 +140,25 @@ public final class ApiServer implements AutoCloseable {
         Map<String, Class<?>> query = routes.parameters(operation);
         server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
             MonitoringEndpoints.labelRoute(ctx);
+            AccessControl.Origin origin = origin(ctx);
+            Caller caller = admitted(operation, origin);
             UnknownInput unknown = new UnknownInput(operation, query);
             boolean reads = operation.method().equals("GET");
             if (!reads) {
                 unknown.checkQuery(ctx.queryParamMap());
             }
             Call<Q> call = new Call<>(
-                    reads ? null : body(ctx, operation.request(), unknown), parameters(ctx, query.keySet()), null);
+                    reads ? null : body(ctx, operation.request(), unknown), parameters(ctx, query.keySet(), origin), null, caller);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
             CompletionStage<?> answer =
-                    operation.isLong() ? startJob(ctx, operation, call) : routes.ask(operation, call);
+                    operation.isLong() ? startJob(ctx, operation, call, origin) : ask(operation, call, origin);
             ctx.future(() -> answer.toCompletableFuture()
                     .copy()
                     .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
+                    .thenApply(response -> door.access().visible(operation, caller, response))
                     .thenCompose(response -> {
                         if (response instanceof EventStream stream) {
-                            return streams.write(ctx, stream);
+                            return streams.write(ctx, whileValid(stream, authenticator.callerOf(ctx)));
                         }
                         respond(ctx, withWarnings(response, unknown.warnings()));
                         return CompletableFuture.completedStage(null);
@@ -155,6 +168,44 @@ public final class ApiServer implements AutoCloseable {
                         return null;
                     }));
         });
+    }
+
+    /** Returns the caller if it has the operation's role. */
+    private Caller admitted(Operation<?, ?> operation, AccessControl.Origin origin) {
+        // The body of an enrolment carries a join token instead.
+        Caller caller = operation.equals(Clusters.ENROL) ? Caller.NODE : Objects.requireNonNull(origin.caller());
+        if (!caller.role().includes(operation.role())) {
+            ClusterException refusal = caller.forbidden("has the role " + caller.role().label() + ", but " + operation.method() + " "
+                    + operation.path() + " needs the role " + operation.role().label() + ": ask an administrator");
+            door.access().refused(origin, refusal.getMessage());
+            throw refusal;
+        }
+        return caller;
+    }
+
+    private <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin) {
+        return door.access().run(operation, call, origin, allowed -> routes.ask(operation, allowed));
+    }
+
+    private static EventStream whileValid(EventStream stream, Supplier<Caller> caller) {
+        return () -> {
+            List<EventStream.Message> messages = stream.next();
+            Caller unused = caller.get();
+            return messages;
+        };
+    }
+
+    private static AccessControl.Origin origin(Context ctx) {
+        String user = ctx.header(ASKER);
+        return new AccessControl.Origin(ctx.attribute(CALLER), ctx.ip(), user != null && user.matches("[\\w.-]{1,40}") ? user : null,
+                ctx.method() + " " + ctx.path().substring("/v1".length()));
+    }
+
+    /** Only the holder of the root token names itself. Such a name has no space, so it cannot pass for a named token. */
+    private static String asker(AccessControl.Origin origin) {
+        boolean named = origin.caller() != null && !origin.caller().equals(Caller.ADMINISTRATOR) && !origin.caller().equals(Caller.NODE);
+        String who = named ? "token " + origin.caller().token() : origin.user();
+        return (who == null ? "" : who + "@") + origin.from();
     }
 
     /** Arrays and binary responses carry their warnings only in the header. */
@@ -184,12 +235,12 @@ public final class ApiServer implements AutoCloseable {
         return PlainBytes.TYPE.equals(ctx.header("Accept"));
     }
 
-    private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call) {
+    private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin) {
         Job job = routes.jobs()
                 .start(
-                        ctx.method() + " " + ctx.path().substring("/v1".length()),
-                        call.word(ASKER),
-                        begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
+                        origin.line(),
+                        call.word(ASKER), call.caller(), operation.role(),
+                        begun -> ask(operation, new Call<>(call.body(), call.words(), begun, call.caller()), origin));
         if (job.failure() != null) {
             return CompletableFuture.failedFuture(job.failure());
         }
@@ -198,7 +249,7 @@ public final class ApiServer implements AutoCloseable {
     }
 
     /** Drops undeclared query parameters, so that no handler can use one that the OpenAPI description lacks. */
-    private static Map<String, List<String>> parameters(Context ctx, Set<String> declared) {
+    private static Map<String, List<String>> parameters(Context ctx, Set<String> declared, AccessControl.Origin origin) {
         Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap());
         words.keySet().retainAll(declared);
         words.put(EventStream.LAST_ID, Collections.list(ctx.req().getHeaders(EventStream.LAST_ID)));
@@ -207,8 +258,7 @@ public final class ApiServer implements AutoCloseable {
         if (file != null) {
             words.put(FILE_NAME, List.of(URLDecoder.decode(file, StandardCharsets.UTF_8)));
         }
-        String user = ctx.header(ASKER);
-        words.put(ASKER, List.of((user != null && user.matches("[\\w.-]{1,40}") ? user + "@" : "") + ctx.ip()));
+        words.put(ASKER, List.of(asker(origin)));
         if (acceptsBinary(ctx)) {
             words.put(PlainBytes.TYPE, List.of("true"));
         }
@@ -217,7 +267,7 @@ public final class ApiServer implements AutoCloseable {
 
     private void authorize(Context ctx) {
         boolean secure = ctx.req().isSecure();
-        if (!mayCarryToken(ctx)) {
+        if (!authenticator.mayCarryToken(ctx)) {
             fail(
                     ctx,
                     new ClusterException(
@@ -232,29 +282,19 @@ public final class ApiServer implements AutoCloseable {
         if (secure && ctx.method() == HandlerType.POST && ctx.path().equals("/v1" + Clusters.ENROL.path())) {
             return; // The request body carries a join token instead.
         }
-        String given = ctx.header("Authorization");
-        byte[] token = ("Bearer " + door.token()).getBytes(StandardCharsets.UTF_8);
-        if (given == null || !MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), token)) {
-            fail(
-                    ctx,
-                    new ClusterException(
-                            ErrorCode.REFUSED,
-                            "wrong or missing API token: pass the node's token file with --token-file or"
-                                    + " STARDUST_TOKEN_FILE. To use the systemd service, join the group 'stardust'"
-                                    + " and log in again"));
-            ctx.header("WWW-Authenticate", "Bearer")
-                    .status(HttpStatus.UNAUTHORIZED)
-                    .skipRemainingHandlers();
+        try {
+            ctx.attribute(CALLER, authenticator.callerOf(ctx).get());
+        } catch (ClusterException e) {
+            fail(ctx, e);
+            ctx.skipRemainingHandlers();
+            ErrorDetail.Kind kind = e.detail() == null ? ErrorDetail.Kind.OTHER : e.detail().kind();
+            if (kind == ErrorDetail.Kind.TOO_MANY_FAILURES) {
+                ctx.header("Retry-After", Integer.toString(FailedSignIns.WINDOW_S)).status(HttpStatus.TOO_MANY_REQUESTS);
+            } else if (kind == ErrorDetail.Kind.TOKEN_REJECTED) {
+                ctx.header("WWW-Authenticate", "Bearer").status(HttpStatus.UNAUTHORIZED);
+            }
+            door.access().refused(origin(ctx), e.getMessage());
         }
-    }
-
-    private boolean mayCarryToken(Context ctx) {
-        return ctx.req().isSecure() || door.takesPlainText() || isLocal(ctx);
-    }
-
-    private static boolean isLocal(Context ctx) {
-        return ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr())
-                || ctx.req().getRemoteAddr().startsWith("127.");
     }
 
     private static void respond(Context ctx, Object answer) {
@@ -274,7 +314,7 @@ public final class ApiServer implements AutoCloseable {
 
     private static void fail(Context ctx, Throwable e) {
         ClusterException failure = Failures.toClusterException(e);
-        ctx.status(Failures.httpStatus(failure.code()));
+        ctx.status(Failures.httpStatus(failure));
         ObjectNode error = JsonNodeFactory.instance
                 .objectNode()
                 .put("code", failure.code().name())

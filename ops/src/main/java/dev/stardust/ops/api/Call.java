@@ -11,8 +11,14 @@ import java.util.Map;
  * @param body the parsed request body, or null if there is none
  * @param words the path and query parameters, by name
  * @param job receives the progress of a long-running operation
+ * @param caller internal: not part of the supported API
  */
-public record Call<Q>(Q body, Map<String, List<String>> words, Job job) {
+public record Call<Q>(Q body, Map<String, List<String>> words, Job job, Caller caller) {
+    /** Creates a request with all rights. */
+    public Call(Q body, Map<String, List<String>> words, Job job) {
+        this(body, words, job, Caller.ADMINISTRATOR);
+    }
+
     /** Creates a request whose progress is not reported to anyone. */
     public static <Q> Call<Q> of(Q body, Map<String, List<String>> words) {
         return new Call<>(body, words, new Job(""));

@@ -1,5 +1,7 @@
 package dev.stardust.ops.api;
 
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
 
@@ -16,5 +18,15 @@ public interface Door {
     /** Returns whether other hosts may connect without TLS. */
     default boolean takesPlainText() {
         return true;
+    }
+
+    /** Internal: not part of the supported API. */
+    default boolean isRootToken(String given) {
+        return MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), token().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Internal: not part of the supported API. */
+    default AccessControl access() {
+        return new AccessControl() {};
     }
 }

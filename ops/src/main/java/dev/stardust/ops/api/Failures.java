@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -52,6 +53,13 @@ public final class Failures {
             }
         }
         return false;
+    }
+
+    static int httpStatus(ClusterException failure) {
+        return switch (failure.detail() == null ? ErrorDetail.Kind.OTHER : failure.detail().kind()) {
+            case FORBIDDEN, HOST_REMOVED -> 403;
+            default -> httpStatus(failure.code());
+        };
     }
 
     static int httpStatus(ErrorCode code) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.security.Role;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.resource.Api;
 import java.time.Instant;
@@ -18,6 +19,8 @@ public final class Job {
     private final String id;
     private final String request;
     private final String by;
+    private final Caller caller;
+    private final Role role;
     private final long startedMs = System.currentTimeMillis();
     private final Set<Runnable> waiting = ConcurrentHashMap.newKeySet();
     private volatile long finishedMs;
@@ -31,10 +34,13 @@ public final class Job {
 
     /** Creates a job in the state {@code running}. */
     public Job(String id) {
-        this(id, "", "");
+        this(id, "", "", Caller.ADMINISTRATOR, Role.ADMINISTRATOR);
     }
 
-    Job(String id, String request, String by) {
+    /** @param role the role that the job's operation needs */
+    Job(String id, String request, String by, Caller caller, Role role) {
+this.caller = caller;
+this.role = role;
         this.id = id;
         this.request = request;
         this.by = by;
@@ -42,6 +48,23 @@ public final class Job {
 
     String id() {
         return id;
+    }
+
+    /** Returns who started the job. Internal: not part of the supported API. */
+    public Caller caller() {
+        return caller;
+    }
+
+    /** A limited token sees the jobs of the tokens within its prefix. */
+    boolean isListedFor(Caller other) {
+        return other.covers(caller.prefix());
+    }
+
+    /** A result can hold more than the list of jobs, so it needs the role of its operation. */
+    void requireReadable(Caller other) {
+        if (!other.role().includes(role)) {
+            throw other.forbidden("cannot read the result of this job, which needs the role " + role.label());
+        }
     }
 
     /** Reports progress in bytes. */

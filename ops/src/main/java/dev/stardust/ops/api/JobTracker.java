@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.security.Role;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.metrics.Measurements;
@@ -88,8 +89,8 @@ public final class JobTracker {
     }
 
     /** Starts a job that finishes when the stage returned by {@code work} completes. */
-    Job start(String request, String by, Function<Job, ? extends CompletionStage<?>> work) {
-        Job job = new Job(UUID.randomUUID().toString(), request, by);
+    Job start(String request, String by, Caller caller, Role role, Function<Job, ? extends CompletionStage<?>> work) {
+        Job job = new Job(UUID.randomUUID().toString(), request, by, caller, role);
         synchronized (jobs) {
             forgetOld();
             jobs.put(job.id(), job);
@@ -105,13 +106,13 @@ public final class JobTracker {
     }
 
     /** Finds a job by its id, or by a prefix that only its id has. */
-    Job get(String id) {
+    Job get(String id, Caller caller) {
         synchronized (jobs) {
-            if (jobs.containsKey(id)) {
+            if (jobs.containsKey(id) && jobs.get(id).isListedFor(caller)) {
                 return jobs.get(id);
             }
             List<String> matches =
-                    jobs.keySet().stream().filter(full -> full.startsWith(id)).toList();
+                    jobs.keySet().stream().filter(full -> full.startsWith(id) && jobs.get(full).isListedFor(caller)).toList();
             if (matches.isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
@@ -129,10 +130,10 @@ public final class JobTracker {
     }
 
     /** Returns the jobs, oldest first. */
-    Api.JobSummary[] list(boolean onlyRunning) {
+    Api.JobSummary[] list(boolean onlyRunning, Caller caller) {
         synchronized (jobs) {
             return jobs.values().stream()
-                    .map(Job::summary)
+.filter(job -> job.isListedFor(caller)).map(Job::summary)
                     .filter(job -> !onlyRunning || job.finished() == null)
                     .toArray(Api.JobSummary[]::new);
         }

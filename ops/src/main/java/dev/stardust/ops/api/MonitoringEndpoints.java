@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.security.NamedToken;
 import io.javalin.Javalin;
 import io.javalin.http.Context;
 import io.javalin.http.Handler;
@@ -60,7 +61,7 @@ final class MonitoringEndpoints {
                     door.tls().isPresent()
                             ? "this node requires TLS from other hosts: use https, with authority.pem as the CA file"
                             : "this node has no certificate yet, so it serves metrics only to its own host");
-        } else if (presents(ctx, MetricsToken.of(apiToken)) || presents(ctx, apiToken)) {
+        } else if (presents(ctx, MetricsToken.of(apiToken)) || presents(ctx, apiToken) || seesAllNames(ctx)) {
             ctx.future(() -> monitoring
                     .scrape()
                     .thenAccept(text -> ctx.contentType("text/plain; version=0.0.4; charset=utf-8")
@@ -73,6 +74,10 @@ final class MonitoringEndpoints {
                     HttpStatus.UNAUTHORIZED,
                     "wrong or missing token: send the output of 'stardust cluster metrics-token' as a bearer token");
         }
+    }
+
+    private boolean seesAllNames(Context ctx) {
+        return NamedToken.parse(Authenticator.token(ctx)).flatMap(door.access()::callerOf).filter(caller -> !caller.isLimited()).isPresent();
     }
 
     private static boolean presents(Context ctx, String token) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Tokens;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -66,6 +67,7 @@ final class OpenApi {
             Memories.class,
             Networks.class,
             Secrets.class,
+Tokens.class,
             Nodes.class,
             Resizes.class,
             SecureBoot.class,
@@ -113,7 +115,8 @@ final class OpenApi {
     private static Map<Integer, String> errors() {
         Map<Integer, String> all = new TreeMap<>(Map.of(
                 401, "REFUSED: the API token is wrong or missing.",
-                403, "REFUSED: the node accepts no plain HTTP from other hosts.",
+                403, "REFUSED: the token lacks a right, or the node accepts no plain HTTP from other hosts.",
+429, "REFUSED: the token is wrong, like too many others from this address.",
                 413, "USAGE: the request body is too large."));
         for (ErrorCode code : ErrorCode.values()) {
             String meaning =
@@ -161,7 +164,8 @@ final class OpenApi {
                 .replaceAll(start -> start.group(1).toUpperCase(Locale.ROOT));
         ObjectNode entry = path.putObject(operation.method().toLowerCase(Locale.ROOT))
                 .put("operationId", Character.toLowerCase(tag.charAt(0)) + tag.substring(1) + action)
-                .put("summary", operation.summary());
+                .put("summary", operation.summary())
+.put("x-role", operation.role().label());
         entry.putArray("tags").add(tag);
         if (operation.equals(Clusters.ENROL)) {
             entry.putArray("security");

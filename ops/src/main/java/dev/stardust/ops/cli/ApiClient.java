@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.security.NamedToken;
+import java.util.function.Supplier;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
@@ -50,11 +52,14 @@ public final class ApiClient {
     private static final int PLAIN_BYTES = 1 << 20;
 
     private final String address;
-    private final String token;
+    private volatile String token;
     private final SSLSocketFactory sockets;
     private final Proxies proxies;
     private final Consumer<String> warnings;
     private final CliContext command = CliContext.current();
+
+    private volatile Supplier<String> tokenSource = () -> token;
+    private volatile boolean verifiesName;
 
     /** Set once the node has sent a binary response, which shows that it also accepts binary requests. */
     private volatile boolean takesPlain;
@@ -85,6 +90,22 @@ public final class ApiClient {
         sockets = tls == null ? null : tls.getSocketFactory();
         this.address = address;
         this.token = token;
+    }
+
+    /** Makes the client read its token again when the node rejects it, because the root token may have been rotated. */
+    ApiClient rereading(Supplier<String> source) {
+        tokenSource = source;
+        return this;
+    }
+
+    /** Makes the client check the name in the node's certificate, because its CA also signs others. */
+    ApiClient verifyingName() {
+        verifiesName = true;
+        return this;
+    }
+
+    boolean hasNamedToken() {
+        return NamedToken.parse(token).isPresent();
     }
 
     /** The node's host:port. */
@@ -211,6 +232,19 @@ public final class ApiClient {
 
     /** Sends one request. Returns the response body and, for a binary response, the JSON fields from its header. */
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
+        String sent = token;
+        try {
+            return send(method, path, body, headers);
+        } catch (CliException e) {
+            token = e.is(ErrorDetail.Kind.TOKEN_REJECTED) ? tokenSource.get() : token;
+            if (!e.is(ErrorDetail.Kind.TOKEN_REJECTED) || token.equals(sent)) {
+                throw e;
+            }
+            return send(method, path, body, headers);
+        }
+    }
+
+    private PlainBytes send(String method, String path, byte[] body, Map<String, String> headers) {
         command.launcher().ifPresent(LauncherConnection::ping); // A killed or suspended command sends nothing.
         try {
             URI url = URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path);
@@ -252,7 +286,7 @@ public final class ApiClient {
                     CliException.REFUSED,
                     "the TLS handshake with the node at " + address + " failed (" + e.getMessage()
                             + "): the node does not use TLS, or the authority.pem next to your token file belongs to"
-                            + " another cluster",
+                            + " another cluster. After a rotation of the CA, run 'stardust login' again",
                     e,
                     ErrorDetail.Kind.TLS_HANDSHAKE.detail());
         } catch (UnknownHostException e) {
@@ -276,7 +310,9 @@ public final class ApiClient {
             throws IOException {
         if (sockets != null && http instanceof HttpsURLConnection https) {
             https.setSSLSocketFactory(sockets);
-            https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
+            if (!verifiesName) {
+                https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
+            }
         }
         http.setConnectTimeout(CONNECT_TIMEOUT_MS);
         http.setReadTimeout(READ_TIMEOUT_MS);
@@ -308,7 +344,7 @@ public final class ApiClient {
         return String.valueOf(http.getContentType()).contains("json");
     }
 
-    private static CliException failure(HttpURLConnection http, int status) throws IOException {
+    private CliException failure(HttpURLConnection http, int status) throws IOException {
         byte[] body = {};
         try (InputStream in = http.getErrorStream()) {
             if (in != null) {
@@ -326,7 +362,7 @@ public final class ApiClient {
             // Not a Stardust error body, so report the HTTP status.
         }
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
-            return CliException.ofRejectedToken(WRONG_TOKEN);
+            return CliException.ofRejectedToken(NamedToken.parse(token).map(NamedToken::whyRejected).orElse(WRONG_TOKEN));
         }
         return new CliException(
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Nodes;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
@@ -51,9 +52,15 @@ final class ClusterAdminCommands {
                 description = "Set how long the token is valid, such as 90s, 10m or 24h (default: 1h).")
         private String ttl;
 
+        @Option(names = "--uses", paramLabel = "N", description = "Let at most N nodes join with it (default: 1 if the cluster requires host keys, else any number).")
+        private Integer uses;
+
         @Override
         Clusters.Token fetch(ApiClient client) {
-            return client.ask(Clusters.TOKEN, new Clusters.Lifetime(Units.seconds("--ttl", ttl)));
+            if (uses != null) {
+                TokenCommand.requireSupport(client, "--uses"); // An older node would create a token without a limit.
+            }
+            return client.ask(Clusters.TOKEN, new Clusters.Lifetime(Units.seconds("--ttl", ttl), uses));
         }
 
         @Override
@@ -70,13 +77,28 @@ final class ClusterAdminCommands {
                 "The hosts are switched one by one while VMs keep running. This cannot be undone. If the"
                         + " switch is interrupted, run the command again."
             },
-            footer = "stardust cluster secure")
+            footer = {"stardust cluster secure", "stardust cluster secure --host-keys"})
     static final class Secure extends ResultCommand<Clusters.Secured> {
         @Spec
         private CommandSpec command;
 
+        @Option(names = "--host-keys", description = "Also let only the keys of the cluster's hosts connect, so that 'node rm' shuts a host out. Needs upgraded hosts.")
+        private boolean hostKeys;
+
         @Override
         Clusters.Secured fetch(ApiClient client) {
+            if (!hostKeys) {
+                return switchToTls(client);
+            }
+            TokenCommand.requireSupport(client, "host keys");
+            Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
+            if (!Boolean.TRUE.equals(cluster.tls()) || cluster.switching() != null) {
+                switchToTls(client);
+            }
+            return client.ask(Clusters.REQUIRE_HOST_KEYS, null);
+        }
+
+        private Clusters.Secured switchToTls(ApiClient client) {
             return ApiClient.read(
                     Jobs.await(
                             client,
@@ -88,10 +110,10 @@ final class ClusterAdminCommands {
 
         @Override
         void show(PrintWriter out, Clusters.Secured done) {
-            out.println("hosts using TLS: " + String.join(", ", done.hosts()));
+            out.println((hostKeys ? "hosts that require host keys: " : "hosts using TLS: ") + String.join(", ", done.hosts()));
             done.waiting()
                     .forEach(host -> out.println(
-                            host + " did not respond: start its node, then run 'stardust cluster secure' again"));
+                            host + (hostKeys ? " did not respond: it switches when its node rejoins" : " did not respond: start its node, then run 'stardust cluster secure' again")));
         }
     }
 
@@ -278,6 +300,9 @@ final class ClusterAdminCommands {
             }
             plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
             plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
+            if (plan.tokens() != null && !plan.tokens().isEmpty()) {
+                CliContext.current().out().println("valid afterwards: the tokens " + String.join(", ", plan.tokens()) + "; revoke any again that was revoked lately");
+            }
             if (dryRun) {
                 return 0;
             }

@@ -35,7 +35,8 @@ final class HelpLayout {
             new Group("Manage images and storage", "image kernel secure-boot volume tier files df prune"),
             new Group(
                     "Deploy and operate a cluster",
-                    "node cluster network deploy plan validate convert deployment secret migrate drain rebalance"));
+                    "node cluster network deploy plan validate convert deployment secret migrate drain rebalance"),
+new Group("Share a cluster", "token login context whoami audit"));
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(

@@ -67,8 +67,12 @@ record JoinTarget(InetAddress host, int port, String token) {
     /** Whether the local node is in this cluster. Needs no quorum. */
     boolean isClusterOf(ApiClient local, Path localToken) throws IOException {
         if (hasJoinToken()) {
-            if (local.ask(Clusters.STANDING, null).tls().equals(TlsStage.PLAIN.label())) {
+            Clusters.Standing standing = local.ask(Clusters.STANDING, null);
+            if (standing.tls().equals(TlsStage.PLAIN.label())) {
                 return false;
+            }
+            if (standing.authority() != null) {
+                return token.contains(standing.authority());
             }
             String own = local.ask(Clusters.TOKEN, new Clusters.Lifetime(null)).token();
             return token.contains(JoinToken.parse(own).authority());

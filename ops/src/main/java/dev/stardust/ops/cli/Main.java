@@ -260,6 +260,11 @@ public final class Main {
         all.put("tier", TierCommand.class);
         all.put("df", DfCommand.class);
         all.put("prune", MaintenanceCommands.Prune.class);
+        all.put("token", TokenCommand.class);
+        all.put("login", LoginCommand.class);
+        all.put("context", ContextCommand.class);
+        all.put("whoami", TokenCommand.Whoami.class);
+        all.put("audit", AuditCommand.class);
         all.put("help", HelpCommand.class);
         all.put("generate-completion", CompletionCommand.class);
         return all;

@@ -62,6 +62,13 @@ final class NetworkOptions {
         return fields;
     }
 
+    /** Without {@code --net}, leaves the type of the interface to the node, because a token may not allow NAT. */
+    void leaveDefaultToNode(Map<String, Object> vm) {
+        if (networks.isEmpty()) {
+            vm.put("networks", ports.isEmpty() ? List.of(Map.of()) : networks(List.of(), ports, false));
+        }
+    }
+
     /** Whether {@code --net none} was given. */
     boolean disconnected() {
         return networks.contains("none");

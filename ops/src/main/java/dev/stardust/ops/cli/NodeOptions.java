@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import java.util.List;
+import java.nio.charset.StandardCharsets;
+import java.util.stream.Stream;
+import java.util.function.Supplier;
+import java.util.Optional;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.launch.NodeAddressFile;
@@ -19,8 +24,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import picocli.CommandLine.Option;
 
 /**
- * Options that select the node and the API token. Flags take precedence over environment variables, then local defaults
- * apply.
+ * Options that select the node and the API token. Flags take precedence over environment variables, then the current
+ * context and local defaults apply.
  */
 final class NodeOptions {
     private static final String HTTPS = "https://";
@@ -29,7 +34,7 @@ final class NodeOptions {
     @Option(
             names = "--node",
             paramLabel = "HOST:PORT",
-            description = "Connect to this node (default: $STARDUST_NODE, else this machine's node).")
+            description = "Connect to this node (default: $STARDUST_NODE, else that of the current context).")
     private String node;
 
     @Option(
@@ -41,6 +46,9 @@ final class NodeOptions {
 
     private final Set<String> printedWarnings = ConcurrentHashMap.newKeySet();
 
+    /** Whether the token file is that of a context, whose node may have the operator's own certificate. */
+    private boolean ofContext;
+
     NodeOptions() {}
 
     NodeOptions(String node, Path tokenFile) {
@@ -48,9 +56,29 @@ final class NodeOptions {
         this.tokenFile = tokenFile;
     }
 
+    static NodeOptions ofContext(String address, Path directory) {
+        NodeOptions options = new NodeOptions(HTTPS + address, directory.resolve("token"));
+        options.ofContext = true;
+        return options;
+    }
+
+    static boolean isSetByVariables() {
+        return Stream.of("STARDUST_NODE", "STARDUST_TOKEN_FILE", "STARDUST_DATA").anyMatch(name -> CliContext.current().variable(name) != null);
+    }
+
+    /** Returns the directory of the context that applies, if any. */
+    private Optional<Path> context() {
+        return hasOptions() || isSetByVariables() ? Optional.empty() : Optional.of(Contexts.current()).filter(name -> !name.equals(Contexts.LOCAL)).map(Contexts::existing);
+    }
+
+    /** Reads a token as editors and shells save it: with a byte order mark, or as UTF-16. */
+    static String tokenIn(byte[] file) {
+        return new String(file, StandardCharsets.UTF_8).replaceAll("[\\x00\\uFEFF\\uFFFD]", "").strip();
+    }
+
     /** Whether commands without options use this node and token. */
     static boolean defaultsTo(String address, Path tokenFile) {
-        return new NodeOptions().defaultNode().equals(address)
+        return (isSetByVariables() || Contexts.current().equals(Contexts.LOCAL)) && new NodeOptions().defaultNode().equals(address)
                 && defaultTokenFile().toAbsolutePath().normalize().equals(tokenFile.normalize());
     }
 
@@ -60,7 +88,7 @@ final class NodeOptions {
 
     /** Returns the options for another node of the same cluster. */
     NodeOptions at(String address) {
-        return new NodeOptions(address, tokenFile);
+        return context().map(directory -> ofContext(address, directory)).orElseGet(() -> new NodeOptions(address, tokenFile));
     }
 
     private String defaultNode() {
@@ -74,6 +102,10 @@ final class NodeOptions {
     }
 
     ApiClient client() {
+        Optional<Path> context = context();
+        if (context.isPresent()) {
+            return ofContext(Contexts.read(context.get().resolve("node")), context.get()).client();
+        }
         String named = node != null ? node : defaultNode();
         boolean asked = named.startsWith(HTTPS);
         String address = named.substring(asked ? HTTPS.length() : 0);
@@ -89,7 +121,11 @@ final class NodeOptions {
                     : new Proxies(CliContext.current().environment());
             // Local connections skip TLS, whose handshake doubles the run time of a command.
             boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
-            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn);
+            if (ofContext && Files.notExists(authority)) {
+                Path own = authority.resolveSibling(Contexts.OWN_CA);
+                return new ApiClient(address, token(), Files.exists(own) ? Trust.of(own) : Trust.systemAnd(List.of()), proxies, this::warn).verifyingName();
+            }
+            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn).rereading(tokenSource());
         } catch (NoSuchFileException e) {
             throw new CliException(
                     CliException.REFUSED,
@@ -130,6 +166,7 @@ final class NodeOptions {
                 || tokenFile != null
                 || CliContext.current().variable("STARDUST_NODE") != null
                 || CliContext.current().variable("STARDUST_TOKEN_FILE") != null
+|| context().isPresent()
                 || !Files.notExists(defaultTokenFile())
                 || listens();
     }
@@ -144,9 +181,17 @@ final class NodeOptions {
     }
 
     private String token() {
+        return tokenSource().get();
+    }
+
+    private Supplier<String> tokenSource() {
         Path file = tokenFile != null ? tokenFile : defaultTokenFile();
+        return () -> token(file);
+    }
+
+    private static String token(Path file) {
         try {
-            return Files.exists(file) ? Files.readString(file).strip() : "";
+            return Files.exists(file) ? tokenIn(Files.readAllBytes(file)) : "";
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot read the token file " + file + ": " + e.getMessage());
         }

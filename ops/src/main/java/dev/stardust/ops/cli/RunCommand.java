@@ -480,7 +480,10 @@ final class RunCommand implements Callable<Integer> {
             String image = isPublishedImage()
                     ? PublishedImages.pullToRun(client, word, bundle.trustedOnly(), err)
                     : ImagePull.ensure(client, word, err);
-            name = name != null ? name : ImageOptions.nameFor(image);
+            name = name != null ? name : TokenCommand.withPrefix(client, ImageOptions.nameFor(image));
+if (client.hasNamedToken()) {
+network.leaveDefaultToNode(vm);
+}
             vm.put("image", image);
             vm.put("name", name);
             HostDirectoryPlacement.choose(client, vm);

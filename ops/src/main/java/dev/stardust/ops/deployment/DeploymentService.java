@@ -1,5 +1,6 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.ops.api.Caller;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -34,17 +35,17 @@ import java.util.stream.Collectors;
 public record DeploymentService(Supplier<Member> node, SpecResolver resolver, VmStarter starter) {
     private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
-    public CompletionStage<Valid> validate(String file, String text, DeployOverrides overrides) {
+    public CompletionStage<Valid> validate(String file, String text, DeployOverrides overrides, Caller caller) {
         DeploymentSpec spec = SpecParser.parse(file, text, Map.of(), overrides);
-        return resolver.resolved(spec, spec.name(), "", null)
+        return resolver.resolved(spec, spec.name(), "", null, caller)
                 .thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
     /** With {@code keeps}, the plan is stored for {@link #apply}. */
-    public CompletionStage<Plan> plan(String file, String text, Revision revision, boolean keeps) {
+    public CompletionStage<Plan> plan(String file, String text, Revision revision, boolean keeps, Caller caller) {
         DeploymentSpec spec = SpecParser.parse(file, text, Map.of(), revision.overridesOrNone());
 
-        return resolver.resolved(spec, spec.name(), "", null)
+        return resolver.resolved(spec, spec.name(), "", null, caller)
                 .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, Set.of()))
                 .thenCompose(wanted -> {
                     DeploymentPlan plan = DeploymentPlan.of(
@@ -93,7 +94,7 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
      */
     public CompletionStage<Plan> deploy(
             String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
-        return deploy(parse(text, revision), revision, plan, scaled, by, job::partial, UnaryOperator.identity());
+        return deploy(parse(text, revision), revision, plan, scaled, by, job.caller(), job::partial, UnaryOperator.identity());
     }
 
     private static DeploymentSpec parse(String text, Revision revision) {
@@ -110,12 +111,12 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
 
     /** Deploys a stored revision again, to roll back or to scale. */
     CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
-        return deploy(withoutCanary(revision), revision, null, scaled, "", job::partial, scaled.isEmpty() ? Resolved::forRollback : Resolved::withoutShrinking);
+        return deploy(withoutCanary(revision), revision, null, scaled, "", job.caller(), job::partial, scaled.isEmpty() ? Resolved::forRollback : Resolved::withoutShrinking);
     }
 
-    /** Deploys some VMs of the current revision again. They keep their disks. */
+    /** Deploys some VMs of the current revision again. They keep their disks. The caller has checked the rights. */
     public CompletionStage<Plan> deployOnly(Revision revision, Set<String> vms, Consumer<Plan> progress) {
-        return deploy(withoutCanary(revision), revision, null, Set.of(), "", progress, wanted -> wanted.only(vms));
+        return deploy(withoutCanary(revision), revision, null, Set.of(), "", Caller.ADMINISTRATOR, progress, wanted -> wanted.only(vms));
     }
 
     /** Starts the VMs of the current revision as they are. A request that scales every entry to its present size does that. */
@@ -129,7 +130,7 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
                 revision,
                 null,
                 entries,
-                "",
+                "", job.caller(),
                 job::partial,
                 Resolved::withoutShrinking);
     }
@@ -140,12 +141,14 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
             String plan,
             Set<String> scaled,
             String by,
+            Caller caller,
             Consumer<Plan> progress,
             UnaryOperator<Resolved> adjust) {
         Set<String> groups = scaled.stream().map(spec.prefix()::concat).collect(Collectors.toSet());
+        caller.requireCovered("deployment name", spec.name());
         EventLog events = node.get().keepers().events();
         events.add("deployment", spec.name(), revision.note() + " started", by);
-        return resolver.resolved(spec, spec.name(), "", null)
+        return resolver.resolved(spec, spec.name(), "", null, caller)
                 .thenApply(adjust)
                 .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, groups))
                 .thenCompose(wanted -> starter.submit(

@@ -1,5 +1,7 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.ops.access.SpecRights;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Change;
@@ -77,12 +79,18 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
     }
 
     /** @param host the host for all VMs, or empty; a VM with host directories then runs on this node's host */
-    CompletionStage<Resolved> resolved(DeploymentSpec spec, String deployment, String host, SnapshotEntry moment) {
+    CompletionStage<Resolved> resolved(DeploymentSpec spec, String deployment, String host, SnapshotEntry moment, Caller caller) {
+        if (!deployment.isEmpty()) {
+caller.requireCovered("deployment name", deployment);
+}
         Member member = node.get();
         return member.catalog()
                 .current()
                 .thenApplyAsync(
                         picture -> {
+                            if (moment == null) {
+                                spec.vms().forEach(vm -> SpecRights.requireSource(caller, picture, vm.base()));
+                            }
                             String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
                             String here = picture.hostName(member.identity().hostId());
                             List<VmEntry> entries = spec.vms().stream()
@@ -98,6 +106,7 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                                                     ? here
                                                     : hostName))
                                     .toList();
+                            entries.forEach(vm -> SpecRights.require(caller, vm.spec()));
                             for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
                                 CopyNetworks.requireListed(
                                         spec.vms().get(i), entries.get(i).spec());

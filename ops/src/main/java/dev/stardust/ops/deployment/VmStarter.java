@@ -1,5 +1,7 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.ops.access.SpecRights;
+import dev.stardust.vm.spec.DeployOverrides;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -75,13 +77,13 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
     }
 
     private CompletionStage<Plan> run(ObjectNode vm, String host, boolean passes, SnapshotEntry moment, Job job) {
-        DeploymentSpec spec = SpecParser.parseOne(vm);
+        DeploymentSpec spec = SpecParser.parseOne(vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
         }
-        return resolver.resolved(spec, "", host, moment)
+        return resolver.resolved(spec, "", host, moment, job.caller())
                 .thenApply(wanted -> {
                     String base = spec.vms().get(0).base();
                     SnapshotEntry source = moment != null || base == null
@@ -99,6 +101,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
 
     /** Starts or recreates individual VMs without deploying a file. */
     public CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
+        wanted.forEach(vm -> SpecRights.require(job.caller(), vm.spec()));
         if (!options.back() || !picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
             return submit("", new Resolved(picture, wanted), options, job::partial);
         }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.image;
 
+import dev.stardust.ops.api.Caller;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.KnownLayers;
 import dev.stardust.chunk.store.ChunkTier;
@@ -22,8 +23,8 @@ import java.io.IOException;
 record LayerChoice(KnownLayers known, String whyFlat) {
     static final LayerChoice FLAT = new LayerChoice(null, null);
 
-    /** Blocks. */
-    static LayerChoice of(BootRequest boot, Picture picture, ChunkTier chunks) throws IOException {
+    /** Only an administrator gets a stored layer by its id. Anybody else must supply its content. Blocks. */
+    static LayerChoice of(BootRequest boot, Picture picture, ChunkTier chunks, Caller caller) throws IOException {
         if (boot.mode() == BootRequest.Mode.NONE
                 || (boot.root() != null && !boot.root().equals(ImageBoot.WHOLE_DISK))
                 || (boot.rootType() != null && !boot.rootType().equals(ImageBoot.LAYERS))) {
@@ -37,7 +38,7 @@ record LayerChoice(KnownLayers known, String whyFlat) {
         if (boot.rootType() == null && kernel != null && !LayerSupport.of(kernel, chunks)) {
             return new LayerChoice(null, "kernel " + name + " was imported without the modules erofs and overlay");
         }
-        return new LayerChoice(knownLayers(picture, chunks), null);
+        return new LayerChoice(caller.isAdministrator() ? knownLayers(picture, chunks) : new KnownLayers(chunks), null);
     }
 
     static KnownLayers knownLayers(Picture picture, ChunkTier chunks) {

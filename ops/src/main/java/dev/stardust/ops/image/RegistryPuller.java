@@ -139,8 +139,9 @@ public final class RegistryPuller {
             boolean staysFlat = there != null && there.boot() != null && !there.layered() && starts.rootType() == null;
             LayerChoice choice = staysFlat
                     ? LayerChoice.FLAT
-                    : LayerChoice.of(starts, picture, member.chunks().tier());
-            image.fetch(layers(), choice.known(), job::progress);
+                    : LayerChoice.of(starts, picture, member.chunks().tier(), job.caller());
+            // The shared cache would hand out a layer for its digest.
+            image.fetch(job.caller().isAdministrator() ? layers() : new LayerCache(layout.resolveSibling("layers")), choice.known(), job::progress);
             stored = images.store(layout, reference.toString(), starts, choice, picture, job);
         } finally {
             layers().trim();

@@ -16,10 +16,14 @@ public final class SpecParser {
 
     /** Errors name only the VM's fields and no lines, because the user wrote no file. */
     public static DeploymentSpec parseOne(ObjectNode vm) {
+        return parseOne(vm, DeployOverrides.NONE);
+    }
+
+    public static DeploymentSpec parseOne(ObjectNode vm, DeployOverrides overrides) {
         ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
         file.putArray("vms").add(vm);
         try {
-            return DeploymentSpec.parse("run.json", file.toString());
+            return DeploymentSpec.parse("run.json", file.toString(), Map.of(), overrides);
         } catch (SpecException e) {
             throw new ClusterException(
                     ErrorCode.USAGE,

@@ -50,9 +50,14 @@ public final class TokenFile {
 
     /** Writes atomically, because an empty token would admit everyone. */
     private static void create(Path file) throws IOException {
+        replace(file, random());
+    }
+
+    /** Returns a new root token. */
+    public static String random() {
         byte[] secret = new byte[TOKEN_BYTES];
         new SecureRandom().nextBytes(secret);
-        replace(file, HexFormat.of().formatHex(secret));
+        return HexFormat.of().formatHex(secret);
     }
 
     /** Atomically and durably replaces a file with one that only its owner can read. */

@@ -17,17 +17,12 @@ import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Installs the cluster's certificate authority (CA) on a node. A new node obtains it with a join token, and an existing
- * member receives it when the cluster turns TLS on ({@link TlsSwitch}). Calls block.
- */
+/** Installs the cluster's certificate authority (CA) on a member when the cluster turns TLS on ({@link TlsSwitch}). Calls block. */
 final class AuthorityInstaller {
     /** How long fencing is suspended for a planned loss of quorum. */
     static final Duration FENCING_PAUSE = Duration.ofMinutes(2);
 
     private static final Logger LOG = LoggerFactory.getLogger(AuthorityInstaller.class);
-    private static final int DEFAULT_TOKEN_S = 3_600;
-    private static final int MAX_TOKEN_S = 30 * 86_400;
 
     private final Settings settings;
     private final ClusterSession session;
@@ -43,51 +38,6 @@ final class AuthorityInstaller {
         this.settings = settings;
         this.session = seat;
         this.keys = keys;
-    }
-
-    Clusters.Token token(Integer seconds) {
-        if (keys.credentials() == null && session.identity().cluster().isEmpty()) {
-            session.member(); // Throws the error for a node that is in no cluster.
-        }
-        int life = Objects.requireNonNullElse(seconds, DEFAULT_TOKEN_S);
-        if (life < 1 || life > MAX_TOKEN_S) {
-            throw new ClusterException(
-                    ErrorCode.USAGE, "the lifetime of a join token must be from 1 second to 30 days");
-        }
-        return new Clusters.Token(JoinToken.of(authorityForJoin(), Instant.now().plusSeconds(life))
-                .text());
-    }
-
-    Clusters.Keys enrol(String token) {
-        JoinToken.parse(token).require(authorityForJoin(), Instant.now());
-        return new Clusters.Keys(keys.authority().secretText(), keys.token());
-    }
-
-    /**
-     * Exchanges a join token for the cluster's CA and API token. The join token is only sent to a node that proves to
-     * have this CA.
-     */
-    void fetch(String member, String token) throws IOException {
-        JoinToken read = JoinToken.parse(token);
-        Clusters.Keys given = JoinClient.relayingErrors(
-                () -> new ApiClient(member, "", read.trust()).ask(Clusters.ENROL, new Clusters.Token(read.text())));
-        keys.adopt(Authority.parse(given.authority()));
-        keys.adopt(given.token());
-    }
-
-    /**
-     * Returns the CA if new hosts may join. A new host rejects plain text, which other hosts may use for as long as
-     * this one accepts it.
-     */
-    private Authority authorityForJoin() {
-        Authority authority = keys.authority();
-        if (keys.stage().takesPlainText()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "no host can join while the cluster is half switched to TLS: finish 'stardust cluster"
-                            + " secure' first");
-        }
-        return authority;
     }
 
     synchronized Clusters.Offer offer() {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -136,7 +137,7 @@ final class ClusterRecovery implements AutoCloseable {
                         .filter(member -> !member.isCutOff() && member.tlsStage() == stage)
                         .isPresent(),
                 state.get(Kind.REMOVED.key(asker)).isPresent(),
-                stage.label());
+                stage.label(), keys.credentials() == null ? null : JoinToken.of(keys.authority(), Instant.EPOCH).authority(), keys.serial(), keys.admitted.list().orElse(null));
     }
 
     Clusters.Backup backup() {
@@ -212,6 +213,9 @@ final class ClusterRecovery implements AutoCloseable {
         peers.others(savedPicture)
                 .forEach((id, address) -> others.merge(id, address, (own, then) -> knowsBetter ? own : then));
         List<Peers.Peer> living = peers.responding(others);
+        if (living.stream().anyMatch(peer -> peer.standing().removed())) {
+            throw new ClusterException(ErrorCode.REFUSED, "cannot recover on this host: it was removed from the cluster");
+        }
         requireNoOlder(others, living, savedPicture);
         if (request.backup() == null) {
             requireNoMajority(living);
@@ -226,9 +230,9 @@ final class ClusterRecovery implements AutoCloseable {
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
         long generation = ahead.map(peer -> peer.standing().generation()).orElse(self.generation());
-        StateEntries entries = request.backup() == null
+        StateEntries entries = (request.backup() == null
                 ? newest
-                : restored(saved, newest, isLater(newest.revision(), generation, source), hosts);
+                : restored(saved, newest, isLater(newest.revision(), generation, source), hosts)).withAdmitted(keys.admitted.list().orElse(null));
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             recreateCluster(
@@ -246,7 +250,7 @@ final class ClusterRecovery implements AutoCloseable {
 
     /** Merges a backup with the newest state. A state that is damaged or older than the backup proves no removals. */
     private StateEntries restored(StateEntries old, StateEntries newest, boolean isLater, Set<String> living) {
-        StateEntries all = old.withVmsOf(newest);
+        StateEntries all = old.withoutTokens().withVmsOf(newest);
         return isLater
                 ? all.withoutRulesOfRemoved(newest).withUpkeepOf(newest).withNamesFor(living, newest, settings.name())
                 : all.withNamesFor(living, old, settings.name());

@@ -1,5 +1,12 @@
 package dev.stardust.ops.node;
 
+import java.security.MessageDigest;
+import java.util.Objects;
+import java.util.stream.Stream;
+import dev.stardust.vm.catalog.CredentialsEntry;
+import java.security.cert.X509Certificate;
+import java.util.Set;
+import dev.stardust.cluster.security.HostKey;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
@@ -25,21 +32,39 @@ import javax.net.ssl.SSLContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Stores a node's secrets: the API token and, once the cluster uses TLS, the cluster's certificate authority (CA). */
-final class NodeKeys implements Door {
+/** Stores a node's secrets: the root token and, once the cluster uses TLS, the host's key and the cluster's certificate authority (CA). */
+final class NodeKeys {
     private static final Logger LOG = LoggerFactory.getLogger(NodeKeys.class);
     private static final String KEY_FILE = "authority.key";
 
     /** Exists next to the key while the node still accepts plain text. */
     private static final String STAGE_FILE = "tls-stage";
 
+    private static final String HOST_KEY_FILE = "host.key";
+
+    /** Exists after a rotation, and holds the serial number of the credentials. */
+    private static final String SERIAL_FILE = "credentials-serial";
+
+    /** Exists after a rotation of the CA. */
+    private static final String CROSS_FILE = "authority-cross.pem";
+
+    final AdmittedKeys admitted;
+
     private final Settings settings;
+    private HostKey hostKey;
+    private volatile long serial;
+
+    /** Valid besides {@link #token} while the token file is being replaced. */
+    private volatile String nextToken;
+
     private volatile String token;
     private volatile Credentials credentials;
 
     NodeKeys(Settings settings, String token) throws IOException {
         this.settings = settings;
         this.token = token;
+        admitted = new AdmittedKeys(settings.data(), this::admitOnly);
+        serial = readSerial();
         Path file = settings.data().resolve(KEY_FILE);
         if (Files.exists(file)) {
             if (OwnerOnly.isExposed(file)) {
@@ -48,14 +73,22 @@ final class NodeKeys implements Door {
                         "the cluster's private key is readable by other users: run 'chmod 600 " + file + "'");
             }
             TlsStage stage = storedStage();
+            Authority authority;
             try {
-                use(Authority.parse(Files.readString(file)), stage);
+                authority = Authority.parse(Files.readString(file));
             } catch (IOException e) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "cannot load " + file + ": " + e.getMessage() + ". Copy the file from another node");
             }
+            use(authority, stage);
             certificateFiles().forEach(this::upgradeCertificate);
+        }
+    }
+
+    private void admitOnly(Set<String> keys) {
+        if (credentials != null) {
+            credentials.admitOnly(keys);
         }
     }
 
@@ -100,8 +133,72 @@ final class NodeKeys implements Door {
                                         + " is damaged: write 'accepts' into it, start the node, and run 'stardust cluster secure'"));
     }
 
-    private void use(Authority authority, TlsStage stage) {
-        credentials = new Credentials(authority, settings.bind(), Instant::now, stage);
+    private void use(Authority authority, TlsStage stage) throws IOException {
+        Credentials next = new Credentials(authority, settings.bind(), Instant::now, stage, hostKey());
+        next.rotate(authority, crossSigned(authority));
+        admitted.list().ifPresent(list -> next.admitOnly(list.hosts().keySet()));
+        credentials = next;
+    }
+
+    /** Returns null unless the file is for this CA. An interrupted rotation can leave that of the next one. */
+    private X509Certificate crossSigned(Authority authority) throws IOException {
+        Path file = settings.data().resolve(CROSS_FILE);
+        try {
+            X509Certificate signed = Files.exists(file) ? Trust.certificates(file).get(0) : null;
+            return signed != null && signed.getPublicKey().equals(authority.certificate().getPublicKey()) ? signed : null;
+        } catch (CertificateException e) {
+            throw new ClusterException(ErrorCode.REFUSED, file + " is damaged: copy it from another node, or delete it");
+        }
+    }
+
+    /** Returns this host's key, which the first call creates. */
+    synchronized HostKey hostKey() throws IOException {
+        Path file = settings.data().resolve(HOST_KEY_FILE);
+        if (hostKey == null && Files.notExists(file) && admitted.list().isEmpty()) {
+            TokenFile.replace(file, HostKey.create().secretText());
+        }
+        try {
+            hostKey = hostKey == null ? HostKey.parse(Files.readString(file)) : hostKey;
+            return hostKey;
+        } catch (IOException e) {
+            throw new ClusterException(ErrorCode.REFUSED, "this host's key in " + file + " is missing or damaged. "
+                    + (admitted.list().isEmpty() ? "Delete the file to get a new key"
+                            : "Restore the file, or remove the host with 'stardust node rm' and join with an empty data directory"));
+        }
+    }
+
+    /** A damaged file counts as no rotation, so the node adopts the cluster's credentials again. */
+    private long readSerial() throws IOException {
+        Path file = settings.data().resolve(SERIAL_FILE);
+        String text = Files.exists(file) ? Files.readString(file, StandardCharsets.ISO_8859_1).strip() : "";
+        return text.matches("[0-9]{1,18}") ? Long.parseLong(text) : 0;
+    }
+
+    long serial() {
+        return serial;
+    }
+
+    /** Returns this node's credentials, as the cluster state carries them. */
+    synchronized CredentialsEntry current() throws IOException {
+        boolean rotated = credentials != null && crossSigned(credentials.authority()) != null;
+        return new CredentialsEntry(serial, token, rotated ? credentials.authority().secretText() : null,
+                rotated ? Files.readString(settings.data().resolve(CROSS_FILE)) : null);
+    }
+
+    /** Adopts newer credentials. The serial number is written last, so an interrupted call is repeated. */
+    synchronized void rotate(CredentialsEntry next) throws IOException {
+        if (next.serial() <= serial) {
+            return;
+        }
+        if (next.authority() != null && credentials != null) {
+            Authority authority = Authority.parse(next.authority());
+            TokenFile.replace(settings.data().resolve(CROSS_FILE), next.crossSigned());
+            store(authority);
+            credentials.rotate(authority, crossSigned(authority));
+        }
+        adopt(next.token());
+        TokenFile.replace(settings.data().resolve(SERIAL_FILE), Long.toString(next.serial()));
+        serial = next.serial();
     }
 
     /** Stores the CA and requires TLS from now on. */
@@ -117,16 +214,21 @@ final class NodeKeys implements Door {
         } else {
             Files.deleteIfExists(settings.data().resolve(STAGE_FILE));
         }
+        store(authority);
+        use(authority, stage);
+    }
+
+    private void store(Authority authority) throws IOException {
         for (Path file : certificateFiles()) {
             TokenFile.replaceForClients(file, authority.publicText());
         }
         TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
-        use(authority, stage);
     }
 
     /** Replaces the API token. */
     void adopt(String other) throws IOException {
         if (!other.equals(token)) {
+            nextToken = other;
             TokenFile.replaceForClients(settings.tokenFile(), other);
             token = other;
         }
@@ -135,6 +237,7 @@ final class NodeKeys implements Door {
     /** Restores the previous secrets after a failed attempt to create or join a cluster. */
     void revert(String oldToken, Credentials old) throws IOException {
         adopt(oldToken);
+        admitted.clear();
         if (old != null) {
             adopt(old.authority());
         } else if (credentials != null) {
@@ -189,18 +292,12 @@ final class NodeKeys implements Door {
         return new ApiClient(address, token, stage().dialsTls() ? credentials.context() : null);
     }
 
-    @Override
-    public String token() {
+    String token() {
         return token;
     }
 
-    @Override
-    public Optional<SSLContext> tls() {
-        return Optional.ofNullable(credentials).map(Credentials::context);
-    }
-
-    @Override
-    public boolean takesPlainText() {
-        return stage().takesPlainText() && settings.insecure();
+    boolean isRootToken(String given) {
+        return Stream.of(nextToken, token).filter(Objects::nonNull)
+                .anyMatch(own -> MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), own.getBytes(StandardCharsets.UTF_8)));
     }
 }

@@ -1,5 +1,10 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.resource.Tokens;
+import dev.stardust.ops.access.TokenService;
+import dev.stardust.vm.catalog.ClusterSetting;
+import java.time.Clock;
+import dev.stardust.ops.access.AuditLog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
@@ -47,6 +52,9 @@ final class NodeService implements AutoCloseable {
     private final ClusterSession session;
     private final ClusterRecovery recoveries;
     private final AuthorityInstaller installer;
+    private final KeySync keySync;
+    private final JoinTokens joinTokens;
+    private final Door door;
     private final EncryptionSwitch encryption;
     private final ScheduledBackups backups;
     private final Routes routes = new Routes();
@@ -67,6 +75,12 @@ final class NodeService implements AutoCloseable {
         TlsSwitch tlsSwitch = new TlsSwitch(session, keys, installer, recoveries);
         encryption = new EncryptionSwitch(settings, session, keys, installer);
         encryption.addTo(routes);
+        AuditLog audit = new AuditLog(settings.data().resolve("audit"), Clock.systemUTC(),
+                () -> session.currentMember().map(member -> Integer.parseInt(ClusterSetting.AUDIT_DAYS.in(member.catalog().now()))).orElse(0));
+        door = new NodeDoor(settings, keys, session, audit);
+        keySync = new KeySync(session, keys);
+        joinTokens = new JoinTokens(session, keys, keySync);
+        addAccessRoutes(audit);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
                 .on(Checks.HOST, call -> jobs.run(() -> HostChecks.inNode(settings, session.currentMember())))
@@ -75,14 +89,6 @@ final class NodeService implements AutoCloseable {
                 .on(
                         Clusters.METRICS_TOKEN,
                         call -> CompletableFuture.completedStage(new Clusters.Token(MetricsToken.of(keys.token()))))
-                .on(
-                        Clusters.TOKEN,
-                        call -> CompletableFuture.completedStage(
-                                installer.token(call.body().seconds())))
-                .on(
-                        Clusters.ENROL,
-                        call -> CompletableFuture.completedStage(
-                                installer.enrol(call.body().token())))
                 .on(Clusters.SECURE, call -> jobs.run(() -> tlsSwitch.run(call.job()::partial)))
                 .on(Clusters.OFFER, call -> CompletableFuture.completedStage(installer.offer()))
                 .on(
@@ -123,6 +129,20 @@ final class NodeService implements AutoCloseable {
         backups = new ScheduledBackups(session::currentMember);
     }
 
+    private void addAccessRoutes(AuditLog audit) {
+        TokenService tokens = new TokenService(this::member, () -> keys.authority().fingerprint());
+        KeyChanges changes = new KeyChanges(session, keys, keySync);
+        routes.on(Clusters.TOKEN, call -> jobs.run(() -> joinTokens.create(call.body())))
+                .on(Clusters.ENROL, call -> jobs.run(() -> joinTokens.enrol(call.body())))
+                .on(Clusters.REQUIRE_HOST_KEYS, call -> jobs.run(changes::requireHostKeys))
+                .on(Clusters.ROTATE, call -> jobs.run(() -> changes.rotate(call.body())))
+                .on(Tokens.LIST, call -> tokens.list())
+                .on(Tokens.CREATE, call -> tokens.create(call.body(), call.caller()))
+                .on(Tokens.REVOKE, call -> tokens.revoke(call.word("token")))
+                .on(Tokens.SELF, call -> CompletableFuture.completedStage(tokens.describe(call.caller())))
+                .on(Tokens.AUDIT, call -> jobs.run(() -> new AuditQuery(session, keys, audit).read(call)));
+    }
+
     /** Returns the routing table with all API operations. */
     Routes routes() {
         return routes;
@@ -137,7 +157,7 @@ final class NodeService implements AutoCloseable {
     }
 
     Door door() {
-        return keys;
+        return door;
     }
 
     /** Rejoins the node's cluster, if it belongs to one. Without a quorum, the node keeps waiting in the background. */
@@ -206,7 +226,7 @@ final class NodeService implements AutoCloseable {
     private CompletionStage<Made> join(Nodes.Join request) {
         return enterCluster(() -> {
             if (request.token() != null) {
-                installer.fetch(request.member(), request.token());
+                joinTokens.fetch(request.member(), request.token());
             }
             keys.requireSafe();
             return enter(JoinClient.at(keys.client(request.member())));
@@ -293,6 +313,7 @@ final class NodeService implements AutoCloseable {
     @Override
     public void close() {
         backups.close();
+        keySync.close();
         recoveries.close();
         session.close();
     }

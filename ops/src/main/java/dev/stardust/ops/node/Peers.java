@@ -1,5 +1,9 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.member.FileWork;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.member.Identity;
@@ -48,14 +52,27 @@ record Peers(ClusterSession seat, NodeKeys keys) {
                                 clients.apply(host.getValue())
                                         .askWith("host=" + self.hostId(), Clusters.STANDING, null)))
                         .completeOnTimeout(null, ANSWER_S, TimeUnit.SECONDS)
-                        .exceptionally(silent -> null))
+                        .exceptionally(failure -> ifRemoved(host, failure)))
                 .toList();
-        return asked.stream()
+        List<Peer> found = asked.stream()
                 .map(CompletableFuture::join)
                 .filter(peer -> peer != null
                         && peer.host().equals(peer.standing().host())
                         && self.cluster().equals(peer.standing().cluster()))
                 .toList();
+        // A node that was down may not know the keys of the hosts that it must follow.
+        found.forEach(peer -> FileWork.done(() -> {
+            keys.admitted.update(peer.standing().admitted());
+            return null;
+        }));
+        return found;
+    }
+
+    /** A host that has shut this one out reports nothing else. Returns null for any other failure. */
+    private Peer ifRemoved(Map.Entry<String, String> host, Throwable failure) {
+        return Causes.of(failure) instanceof CliException e && e.detail().kind() == ErrorDetail.Kind.HOST_REMOVED
+                ? new Peer(host.getKey(), host.getValue(), new Clusters.Standing(host.getKey(), seat.identity().cluster(), 0, 0, false, true))
+                : null;
     }
 
     /** Runs a request on its own thread, so that a slow host does not delay the others. */

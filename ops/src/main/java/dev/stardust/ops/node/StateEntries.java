@@ -37,7 +37,7 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The persistent key-value entries of the cluster state, that is, all entries without a lease. Backups contain these
+ * The persistent key-value entries of the cluster state, that is, all entries without a lease, apart from credentials. Backups contain these
  * entries, and a recovery merges them into a new cluster state.
  */
 record StateEntries(Map<String, String> values, long revision) {
@@ -55,7 +55,7 @@ record StateEntries(Map<String, String> values, long revision) {
     static StateEntries of(RegistryState state) {
         Map<String, String> values = new TreeMap<>();
         state.under("").stream()
-                .filter(entry -> entry.lease().isEmpty())
+                .filter(entry -> entry.lease().isEmpty() && !isOf(entry.key(), List.of(Kind.CREDENTIALS, Kind.JOIN_TOKENS)))
                 .forEach(entry -> values.put(entry.key(), entry.value()));
         return new StateEntries(values, state.revision());
     }
@@ -113,12 +113,32 @@ record StateEntries(Map<String, String> values, long revision) {
                 .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }
 
-    /** Adds the drains, shutdowns, labels, host removals and deployment revisions of a later state. */
+    /** Adds the drains, shutdowns, labels, host removals, tokens and deployment revisions of a later state. */
     StateEntries withUpkeepOf(StateEntries later) {
         // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
         return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
                         || later.has(Kind.HOSTS, Kind.LABELS, key))
-                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.SHUTDOWNS, Kind.LABELS, Kind.REMOVED));
+                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.SHUTDOWNS, Kind.LABELS, Kind.REMOVED, Kind.TOKENS));
+    }
+
+    /** The tokens of a backup may have been revoked since. */
+    StateEntries withoutTokens() {
+        return without(key -> isOf(key, List.of(Kind.TOKENS)));
+    }
+
+    /** Admits exactly the keys that this node admits now, if it has a list. The keys of removed hosts stay known as such. */
+    StateEntries withAdmitted(Clusters.Admitted admitted) {
+        if (admitted == null) {
+            return this;
+        }
+        Map<String, String> all = without(key -> isOf(key, List.of(Kind.ADMITTED_KEYS)) && !values.containsKey(Kind.REMOVED.key(values.get(key)))).values;
+        admitted.hosts().forEach((key, host) -> {
+            if (!host.isEmpty()) {
+                all.put(Kind.ADMITTED_KEYS.key(key), host);
+            }
+        });
+        all.put(Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED), "");
+        return new StateEntries(all, revision);
     }
 
     /** Returns whether the key is of the kind {@code part}, and an {@code owner} entry of the same name exists. */
@@ -262,6 +282,6 @@ record StateEntries(Map<String, String> values, long revision) {
                                         picture.volumes().get(volume).host())
                                 && hosts.stream().noneMatch(host -> host.equals(hostOfUsedCopy(picture, volume)))
                                 && picture.find(Kind.REPLICAS, volume).isEmpty())
-                        .toList());
+                        .toList(), List.copyOf(picture.all(Kind.TOKENS).keySet()));
     }
 }

@@ -277,7 +277,7 @@ final class TlsSwitch {
     }
 
     private ApiClient client(String address, boolean tls) {
-        return new ApiClient(address, keys.token(), tls ? keys.tls().orElseThrow() : null);
+        return new ApiClient(address, keys.token(), tls ? keys.credentials().context() : null);
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import java.util.Map;
 import dev.stardust.cluster.security.TlsStage;
 import java.util.List;
 
@@ -103,16 +104,59 @@ public final class Clusters {
                     "Abandon a cluster key that no host has any more, and return its id. The next use creates a new key.")
             .withoutGcHold();
 
+    public static final Operation<Void, Secured> REQUIRE_HOST_KEYS = Operation.post(
+                    "/cluster/host-keys", Void.class, Secured.class,
+                    "Admit only the keys of the cluster's hosts to the connections between nodes. This cannot be undone.")
+            .withoutGcHold();
+
+    public static final Operation<Rotation, Rotated> ROTATE = Operation.post(
+                    "/cluster/credentials", Rotation.class, Rotated.class,
+                    "Replace the root token or the certificate authority on all hosts.")
+            .withoutGcHold();
+
     private Clusters() {}
 
-    /** The lifetime of a join token in seconds. The default is one hour. */
-    public record Lifetime(Integer seconds) {}
+    /** The lifetime of a join token in seconds. The default is one hour. {@code uses} limits how many nodes can join with it. */
+    public record Lifetime(Integer seconds, Integer uses) {
+        /** Creates a request for the default number of uses. */
+        public Lifetime(Integer seconds) {
+            this(seconds, null);
+        }
+    }
 
-    /** A join token, which lets a new node join a cluster that uses TLS, or the metrics token. */
-    public record Token(@Needed String token) {}
+    /** A join token, which lets a new node join a cluster that uses TLS, or the metrics token. A joining node adds the fingerprint of its {@code hostKey}. */
+    public record Token(@Needed String token, String hostKey) {
+        /** Creates a token without a host key. */
+        public Token(String token) {
+            this(token, null);
+        }
+    }
 
-    /** The cluster's secrets: its certificate authority with the private key, as PEM, and its API token. */
-    public record Keys(String authority, String token) {}
+    /** The cluster's secrets: its certificate authority with the private key, as PEM, and its API token. {@code admitted} is missing unless host keys are required. */
+    public record Keys(String authority, String token, Admitted admitted) {
+        /** Creates the secrets of a cluster that does not require host keys. */
+        public Keys(String authority, String token) {
+            this(authority, token, null);
+        }
+    }
+
+    /**
+     * The host keys that a cluster admits, as of a revision of its state.
+     *
+     * @param hosts the host id for each key's fingerprint; empty for a node that is joining
+     */
+    public record Admitted(long generation, long revision, Map<String, String> hosts) {}
+
+    /** Selects the credentials to replace: the root token, the certificate authority, or both. */
+    public record Rotation(boolean token, boolean authority) {}
+
+    /**
+     * The result of a rotation.
+     *
+     * @param fingerprint the SHA-256 of the public key of the cluster's CA, in hex; missing without TLS
+     * @param waiting the hosts that still have the earlier credentials
+     */
+    public record Rotated(String fingerprint, List<String> waiting) {}
 
     /**
      * The result of switching a cluster to TLS. Hosts are given by name.
@@ -145,6 +189,9 @@ public final class Clusters {
      * @param generation the generation of its cluster state; 0 if the cluster was never recovered
      * @param member whether the node has joined and has a quorum
      * @param tls {@code plain}, or the stage of its last {@link Step}; missing from a version without stages
+     * @param authority the SHA-256 of the CA's certificate, as join tokens have it; missing without TLS
+     * @param credentials the serial number of the node's root token and CA; 0 until they are rotated
+     * @param admitted missing unless host keys are required
      */
     public record Standing(
             String host,
@@ -153,7 +200,12 @@ public final class Clusters {
             long revision,
             boolean member,
             boolean removed,
-            @OneOf(constants = TlsStage.class) String tls) {
+            @OneOf(constants = TlsStage.class) String tls, String authority, long credentials, Admitted admitted) {
+        /** Creates the response of a version without host keys. */
+        public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed, String tls) {
+            this(host, cluster, generation, revision, member, removed, tls, null, 0, null);
+        }
+
         /** Creates the response of a version without TLS stages. */
         public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {
             this(host, cluster, generation, revision, member, removed, null);
@@ -185,7 +237,13 @@ public final class Clusters {
      * @param away unreachable hosts, which count as dead
      * @param vms the VMs on those hosts
      * @param volumes the volumes on those hosts that are not replicated
+     * @param tokens the named tokens that are valid afterwards
      */
     public record Recovery(
-            String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {}
+            String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes, List<String> tokens) {
+        /** Creates the result for a cluster without named tokens. */
+        public Recovery(String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {
+            this(from, hosts, away, vms, volumes, List.of());
+        }
+    }
 }

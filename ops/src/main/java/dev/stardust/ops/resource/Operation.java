@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.cluster.security.Role;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -19,6 +20,7 @@ import java.util.Map;
  * @param audited whether each request is recorded in the event log
  * @param needsQuorum whether a request is rejected while a majority of the voters is unreachable
  * @param gcHold how long a request holds back garbage collection
+ * @param role the role that a caller's token needs; by default, administrator
  */
 public record Operation<Q, A>(
         String method,
@@ -30,7 +32,8 @@ public record Operation<Q, A>(
         Map<String, Class<?>> parameters,
         boolean audited,
         boolean needsQuorum,
-        GcHold gcHold) {
+        GcHold gcHold,
+        Role role) {
     /**
      * How long an API request holds back garbage collection, which could otherwise free chunks that the request uses but
      * that nothing in the cluster state refers to.
@@ -44,6 +47,12 @@ public record Operation<Q, A>(
         REQUEST,
         /** Until shortly after the last request of a download, because the client fetches chunks in further requests. */
         DOWNLOAD
+    }
+
+    /** Creates an operation for administrators. */
+    public Operation(String method, String path, Class<Q> request, Class<A> answer, boolean isLong, String summary,
+            Map<String, Class<?>> parameters, boolean audited, boolean needsQuorum, GcHold gcHold) {
+        this(method, path, request, answer, isLong, summary, parameters, audited, needsQuorum, gcHold, Role.ADMINISTRATOR);
     }
 
     /** Creates an operation with the default guards of its method. */
@@ -90,7 +99,7 @@ public record Operation<Q, A>(
     }
 
     Operation<Q, A> asJob() {
-        return new Operation<>(method, path, request, answer, true, summary, parameters, audited, needsQuorum, gcHold);
+        return new Operation<>(method, path, request, answer, true, summary, parameters, audited, needsQuorum, gcHold, role);
     }
 
     /** Declares a query parameter that is {@code true} or {@code false}. */
@@ -103,7 +112,7 @@ public record Operation<Q, A>(
         Map<String, Class<?>> all = new HashMap<>(parameters);
         all.put(name, type);
         return new Operation<>(
-                method, path, request, answer, isLong, summary, Map.copyOf(all), audited, needsQuorum, gcHold);
+                method, path, request, answer, isLong, summary, Map.copyOf(all), audited, needsQuorum, gcHold, role);
     }
 
     /** For a request that changes nothing, or that is one step of an action which is audited as a whole. */
@@ -132,6 +141,18 @@ public record Operation<Q, A>(
     }
 
     private Operation<Q, A> withGuards(boolean audit, boolean quorum, GcHold hold) {
-        return new Operation<>(method, path, request, answer, isLong, summary, parameters, audit, quorum, hold);
+        return new Operation<>(method, path, request, answer, isLong, summary, parameters, audit, quorum, hold, role);
+    }
+
+    Operation<Q, A> forViewers() {
+        return withRole(Role.VIEWER);
+    }
+
+    Operation<Q, A> forOperators() {
+        return withRole(Role.OPERATOR);
+    }
+
+    private Operation<Q, A> withRole(Role needed) {
+        return new Operation<>(method, path, request, answer, isLong, summary, parameters, audited, needsQuorum, gcHold, needed);
     }
 }

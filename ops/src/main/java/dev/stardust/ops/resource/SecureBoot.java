@@ -9,7 +9,7 @@ public final class SecureBoot {
     public static final Operation<Void, TrustEntry[]> LIST = Operation.get(
             "/secure-boot/trusted",
             TrustEntry[].class,
-            "List the trusted certificates and the signed Stardust builds.");
+            "List the trusted certificates and the signed Stardust builds.").forViewers();
     public static final Operation<NewCertificate, TrustEntry> TRUST = Operation.post(
             "/secure-boot/certificates",
             NewCertificate.class,

@@ -5,7 +5,7 @@ public final class Stats {
     public static final Operation<Void, VmMemoryUse[]> MEMORY = Operation.get(
             "/stats/memory",
             VmMemoryUse[].class,
-            "Return the private and shared host memory of each VM that is in memory.");
+            "Return the private and shared host memory of each VM that is in memory.").forViewers();
 
     private Stats() {}
 

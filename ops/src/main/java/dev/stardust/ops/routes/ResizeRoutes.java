@@ -8,7 +8,7 @@ import dev.stardust.ops.vm.VmResizer;
 record ResizeRoutes(VmResizer resizer) {
     void addTo(Routes routes) {
         routes.on(Resizes.UPDATE, call -> resizer.update(call.word("vm"), call.body()))
-                .on(Resizes.ADD_DEVICE, call -> resizer.add(call.word("vm"), call.body()))
+                .on(Resizes.ADD_DEVICE, call -> resizer.add(call.word("vm"), call.body(), call.caller()))
                 .on(Resizes.REMOVE_DEVICE, call -> resizer.remove(call.word("vm"), call.body()))
                 .on(Resizes.ATTACHMENTS, call -> resizer.devices(call.word("vm")));
     }

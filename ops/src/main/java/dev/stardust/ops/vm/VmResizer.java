@@ -1,5 +1,7 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.ops.access.SpecRights;
+import dev.stardust.ops.api.Caller;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Api;
@@ -69,9 +71,13 @@ public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
                         member.blocking());
     }
 
-    public CompletionStage<Resized> add(String name, Resizes.AddDevice request) {
+    public CompletionStage<Resized> add(String name, Resizes.AddDevice request, Caller caller) {
         return change(
-                name, request.timeoutS(), (picture, vm) -> vm.resized(edits.withDevice(picture, vm.spec(), request)));
+                name, request.timeoutS(), (picture, vm) -> {
+            ResolvedSpec next = edits.withDevice(picture, vm.spec(), request);
+            SpecRights.requireChange(caller, vm.spec(), next);
+            return vm.resized(next);
+        });
     }
 
     public CompletionStage<Resized> remove(String name, Resizes.RemoveDevice request) {

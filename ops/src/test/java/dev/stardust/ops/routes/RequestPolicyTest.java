@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Tokens;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -59,6 +60,7 @@ class RequestPolicyTest {
                 Memories.class,
                 Networks.class,
                 Secrets.class,
+Tokens.class,
                 Nodes.class,
                 SecureBoot.class,
                 Snapshots.class,

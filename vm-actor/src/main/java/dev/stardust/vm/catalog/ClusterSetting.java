@@ -58,7 +58,9 @@ public enum ClusterSetting {
     /** Seconds between the background checks of a host. */
     SCRUB_AFTER("604800", "[1-9][0-9]{0,7}", "a number of seconds from 1 to 99999999"),
     /** The MiB per second that a background check reads at most. */
-    SCRUB_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999");
+    SCRUB_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999"),
+    /** The days for which each host keeps its audit log. */
+    AUDIT_DAYS("90", "[1-9][0-9]{0,3}", "a number of days from 1 to 9999");
 
     private final String usual;
     private final String values;

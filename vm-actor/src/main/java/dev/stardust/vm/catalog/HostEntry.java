@@ -89,8 +89,11 @@ public record HostEntry(
     /** Adds the cluster's secrets, dependencies, jobs, canary and surge updates, and volumes with an image's files. */
     public static final int APPLICATION_LEVEL = 14;
 
+    /** Adds named tokens, host keys, and the rotation of the root token and the CA. */
+    public static final int TEAM_LEVEL = 15;
+
     /** The feature level of this version. */
-    public static final int LEVEL = APPLICATION_LEVEL;
+    public static final int LEVEL = TEAM_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

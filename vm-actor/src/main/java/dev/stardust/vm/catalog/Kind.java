@@ -82,6 +82,18 @@ public final class Kind<T> {
     /** Internal: not part of the supported API. */
     public static final Kind<SecretVersion> SECRET_VERSIONS = json("secret-versions/", SecretVersion.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<TokenEntry> TOKENS = json("tokens/", TokenEntry.class);
+
+    /** Internal: not part of the supported API. */
+    public static final Kind<JoinTokenEntry> JOIN_TOKENS = json("join-tokens/", JoinTokenEntry.class);
+
+    /** The host id for the fingerprint of each host key. Internal: not part of the supported API. */
+    public static final Kind<String> ADMITTED_KEYS = text("admitted-keys/");
+
+    /** Internal: not part of the supported API. */
+    public static final Kind<CredentialsEntry> CREDENTIALS = json("credentials/", CredentialsEntry.class);
+
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
     public static final Kind<ResizeEntry> RESIZES = json("resizes/", ResizeEntry.class);
     public static final Kind<Placement> PLACEMENTS = json(Placement.PREFIX, Placement.class);
@@ -166,6 +178,7 @@ public final class Kind<T> {
             QUOTAS,
             SECRETS,
             SECRET_VERSIONS,
+TOKENS, JOIN_TOKENS, ADMITTED_KEYS, CREDENTIALS,
             VMS,
             RESIZES,
             PLACEMENTS,

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.network.PortForward;
@@ -17,14 +18,25 @@ import java.util.stream.Stream;
  *
  * @param name the deployment's name, or null for the name in the file
  * @param ports the host ports to publish instead, by the host port in the file
+ * @param network the cluster network for the interfaces and ports that would use NAT by default, or null
  */
-public record DeployOverrides(String name, Map<Integer, Integer> ports) {
+public record DeployOverrides(String name, Map<Integer, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) String network) {
     public static final DeployOverrides NONE = new DeployOverrides(null, null);
 
     private static final Pattern MAPPING = Pattern.compile("([1-9][0-9]{0,4})=([1-9][0-9]{0,4})");
 
     public DeployOverrides {
         ports = ports == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(ports));
+    }
+
+    /** Creates overrides that leave NAT as the default. */
+    public DeployOverrides(String name, Map<Integer, Integer> ports) {
+        this(name, ports, null);
+    }
+
+    /** Internal: not part of the supported API. */
+    public DeployOverrides withNetwork(String other) {
+        return new DeployOverrides(name, ports, other);
     }
 
     /**

@@ -16,6 +16,9 @@ final class FileScope {
     /** The cluster network that every VM joins, or null. */
     final String network;
 
+    /** The cluster network that takes the place of NAT as the default, or null. */
+    final String defaultNetwork;
+
     /** The spread group of VMs that set none, or null. */
     final String spread;
 
@@ -29,6 +32,7 @@ final class FileScope {
         this.deployment = deployment;
         this.prefix = prefixed ? deployment + "-" : "";
         this.network = network;
+        defaultNetwork = overrides.network();
         this.spread = spreads ? deployment : null;
         portOverrides = overrides.ports();
         unusedOverrides = new TreeSet<>(portOverrides.keySet());

@@ -1,0 +1,76 @@
+package dev.stardust.cluster.security;
+
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.function.Predicate;
+import java.util.List;
+
+/**
+ * The resources of the hosts that an operator's token may use. Internal: not part of the supported API.
+ *
+ * @param directories absolute paths. A path does not include those below it, where a guest could place a symbolic link
+ * @param ports host ports, each as {@code PORT} or {@code FIRST-LAST}
+ * @param registries image registries, each as {@code HOST} or {@code HOST:PORT}
+ */
+public record Grants(List<String> directories, List<String> bridges, List<String> ports, List<String> registries, boolean containers, boolean nat) {
+    public static final Grants NONE = new Grants(null, null, null, null, false, false);
+
+    private static final int MAX_EACH = 32;
+
+    public Grants {
+        directories = copy(directories);
+        bridges = copy(bridges);
+        ports = copy(ports);
+        registries = copy(registries);
+    }
+
+    private static List<String> copy(List<String> list) {
+        return list == null ? List.of() : list.stream().map(String::valueOf).toList();
+    }
+
+    /** Fails with USAGE if a grant is malformed. */
+    public void validate() {
+        require(directories, text -> text.matches("/[^\\p{Cntrl}]{0,255}") && !(text + "/").matches(".*/\\.{0,2}/.*"),
+                "an absolute path without '.', '..' or a slash at its end");
+        require(bridges, text -> text.matches("[a-zA-Z][a-zA-Z0-9_-]{0,14}"), "the name of a bridge");
+        require(ports, text -> text.matches("[1-9][0-9]{0,4}(-[1-9][0-9]{0,4})?") && first(text) <= last(text) && last(text) <= 65_535,
+                "a port or a range like 8000-8099");
+        require(registries, text -> text.matches("[a-z0-9.-]{1,200}(:[0-9]{1,5})?"), "a registry like docker.io or registry.example.org:5000");
+    }
+
+    private static void require(List<String> values, Predicate<String> isValid, String rule) {
+        if (values.size() > MAX_EACH) {
+            throw new ClusterException(ErrorCode.USAGE, "a token can have at most " + MAX_EACH + " grants of one kind");
+        }
+        values.stream().filter(isValid.negate()).findFirst().ifPresent(wrong -> {
+            throw new ClusterException(ErrorCode.USAGE, "cannot grant '" + wrong.replaceAll("\\p{Cntrl}", "?") + "': expected " + rule);
+        });
+    }
+
+    public boolean allowsPort(int port) {
+        return ports.stream().anyMatch(range -> first(range) <= port && port <= last(range));
+    }
+
+    private static int first(String range) {
+        return Integer.parseInt(range.replaceFirst("-.*", ""));
+    }
+
+    private static int last(String range) {
+        return Integer.parseInt(range.replaceFirst(".*-", ""));
+    }
+
+    /** Returns the grants as the options of {@code token create}. */
+    public String options() {
+        return Stream.of(
+                        directories.stream().map("--allow-dir "::concat),
+                        bridges.stream().map("--allow-bridge "::concat),
+                        ports.stream().map("--allow-ports "::concat),
+                        registries.stream().map("--allow-registry "::concat),
+                        Stream.ofNullable(containers ? "--allow-containers" : null),
+                        Stream.ofNullable(nat ? "--allow-nat" : null))
+                .flatMap(each -> each)
+                .collect(Collectors.joining(" "));
+    }
+}

@@ -1,0 +1,46 @@
+package dev.stardust.ops.api;
+
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.security.cert.X509Certificate;
+import java.util.Optional;
+import dev.stardust.cluster.security.NamedToken;
+import dev.stardust.ops.resource.Operation;
+
+/**
+ * Decides what the callers of the HTTP API may do, and records what they do. The defaults know only the root token, and
+ * record nothing. Internal: not part of the supported API.
+ */
+public interface AccessControl {
+    /**
+     * An HTTP request, as the audit log describes it.
+     *
+     * @param caller null if it was not accepted
+     * @param user the name that the client claims, or null
+     * @param line the method and the path
+     */
+    record Origin(Caller caller, String from, String user, String line) {}
+
+    /** Returns the holder of a valid named token. May throw an error that explains why the token is not valid now. */
+    default Optional<Caller> callerOf(NamedToken token) {
+        return Optional.empty();
+    }
+
+    /** Returns the node that has presented this certificate; empty while certificates identify nobody. Throws if it is shut out. */
+    default Optional<Caller> callerOf(X509Certificate certificate) {
+        return Optional.empty();
+    }
+
+    /** Runs a request of a caller who has the operation's role, unless it lacks another right. Never throws. */
+    default <Q, A> CompletionStage<A> run(Operation<Q, A> operation, Call<Q> call, Origin origin, Function<Call<Q>, CompletionStage<A>> work) {
+        return work.apply(call);
+    }
+
+    /** Returns the part of a response that the caller may see. */
+    default Object visible(Operation<?, ?> operation, Caller caller, Object response) {
+        return response;
+    }
+
+    /** Records a request that was refused before {@link #run}. */
+    default void refused(Origin origin, String why) {}
+}

@@ -1,0 +1,66 @@
+package dev.stardust.ops.api;
+
+import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.NamedToken;
+import java.util.Optional;
+import java.security.cert.X509Certificate;
+import java.util.function.Supplier;
+import io.javalin.http.Context;
+
+/** Finds out who has sent an HTTP request. Thread-safe. */
+final class Authenticator {
+    private static final String BEARER = "Bearer ";
+    private static final String CERTIFICATES = "jakarta.servlet.request.X509Certificate";
+
+    private final Door door;
+    private final FailedSignIns failures = new FailedSignIns(System::nanoTime);
+
+    Authenticator(Door door) {
+        this.door = door;
+    }
+
+    /** Returns the request's bearer token, or empty text. */
+    static String token(Context ctx) {
+        String header = ctx.header("Authorization");
+        return header != null && header.startsWith(BEARER) ? header.substring(BEARER.length()) : "";
+    }
+
+    /** Returns a source of the request's caller, which throws once the caller's token or host key is no longer valid. */
+    Supplier<Caller> callerOf(Context ctx) {
+        X509Certificate certificate = ctx.req().getAttribute(CERTIFICATES) instanceof X509Certificate[] chain && chain.length > 0 ? chain[0] : null;
+        String token = token(ctx);
+        String address = ctx.ip();
+        return () -> Optional.ofNullable(certificate).flatMap(door.access()::callerOf).orElseGet(() -> holderOf(token, address));
+    }
+
+    /** A valid token is never limited, so that nobody can lock its holder out. */
+    private Caller holderOf(String token, String address) {
+        if (!token.isEmpty() && door.isRootToken(token)) {
+            return Caller.ADMINISTRATOR;
+        }
+        Optional<NamedToken> named = NamedToken.parse(token);
+        return named.flatMap(door.access()::callerOf).orElseThrow(() -> {
+            if (!token.isEmpty() && !failures.add(address, token)) {
+                return ClusterException.detailed(ErrorCode.REFUSED,
+                        "wrong API token, and too many others have come from " + address + ": try again in a minute, or use a valid token",
+                        ErrorDetail.Kind.TOO_MANY_FAILURES.detail());
+            }
+            return ClusterException.detailed(ErrorCode.REFUSED,
+                    named.isPresent()
+                            ? named.get().whyRejected()
+                            : "wrong or missing API token: pass the node's token file with --token-file or"
+                                    + " STARDUST_TOKEN_FILE. To use the systemd service, join the group 'stardust' and log in again",
+                    ErrorDetail.Kind.TOKEN_REJECTED.detail());
+        });
+    }
+
+    /** Whether the connection hides a token from the network, or the operator has accepted that it does not. */
+    boolean mayCarryToken(Context ctx) {
+        return ctx.req().isSecure()
+                || door.takesPlainText()
+                || ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr())
+                || ctx.req().getRemoteAddr().startsWith("127.");
+    }
+}

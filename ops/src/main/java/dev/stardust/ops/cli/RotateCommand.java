@@ -1,0 +1,64 @@
+package dev.stardust.ops.cli;
+
+import java.io.PrintWriter;
+import dev.stardust.ops.resource.Clusters;
+import picocli.CommandLine.Command;
+
+/** Replaces one of the credentials that all hosts share. */
+abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
+    abstract Clusters.Rotation rotation();
+
+    abstract String outcome(Clusters.Rotated rotated);
+
+    @Override
+    Clusters.Rotated fetch(ApiClient client) {
+        TokenCommand.requireSupport(client, "rotations");
+        return client.ask(Clusters.ROTATE, rotation());
+    }
+
+    @Override
+    void show(PrintWriter out, Clusters.Rotated rotated) {
+        out.println(outcome(rotated));
+        rotated.waiting().forEach(host -> out.println(host + " did not respond: it keeps the earlier one until its node rejoins"));
+    }
+
+    @Command(
+            name = "rotate",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Replace the root token on all hosts.",
+                "Copies of the token file, and the metrics token, stop working. Named tokens stay valid."
+            },
+            footer = "stardust token rotate")
+    static final class RootToken extends RotateCommand {
+        @Override
+        Clusters.Rotation rotation() {
+            return new Clusters.Rotation(true, false);
+        }
+
+        @Override
+        String outcome(Clusters.Rotated rotated) {
+            return "the hosts' token files have the new root token; 'stardust cluster metrics-token' prints the new metrics token";
+        }
+    }
+
+    @Command(
+            name = "rotate-ca",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Replace the cluster's certificate authority.",
+                "VMs keep running. Clients on other machines must run 'stardust login' again, or copy authority.pem, within 30 days."
+            },
+            footer = "stardust cluster rotate-ca")
+    static final class Authority extends RotateCommand {
+        @Override
+        Clusters.Rotation rotation() {
+            return new Clusters.Rotation(false, true);
+        }
+
+        @Override
+        String outcome(Clusters.Rotated rotated) {
+            return "the cluster has a new certificate authority. On other machines, run within 30 days:\n  stardust login HOST --fingerprint " + rotated.fingerprint();
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.membership.HostDirectory;
+import java.util.UUID;
+import dev.stardust.cluster.registry.Txn;
+import java.util.stream.Stream;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.vm.catalog.HostEntry;
+import java.util.ArrayList;
+import dev.stardust.vm.catalog.CredentialsEntry;
+import java.util.Optional;
+import dev.stardust.ops.member.FileWork;
+import java.util.HashMap;
+import dev.stardust.cluster.background.Background;
+import java.util.concurrent.TimeUnit;
+import java.util.List;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.registry.RegistryState;
+import java.util.Map;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.registry.Op;
+
+/** Keeps a node's keys and the cluster state in step: its own host key, the admitted keys, the root token and the CA. */
+final class KeySync implements AutoCloseable {
+    private static final long POLL_MS = 250;
+
+    /** A host that leaves still needs its connections for a moment. */
+    private static final long LEAVE_NS = TimeUnit.SECONDS.toNanos(20);
+
+    private final ClusterSession session;
+    private final NodeKeys keys;
+    private final Lane lane = Background.shared().lane("keys");
+
+    /** Since when each key has belonged to a host that has left. */
+    private final Map<String, Long> leftNs = new HashMap<>();
+
+    private RegistryState adopted;
+    private CompletableFuture<?> writing = CompletableFuture.completedFuture(null);
+
+    KeySync(ClusterSession session, NodeKeys keys) {
+        this.session = session;
+        this.keys = keys;
+        lane.every(POLL_MS, "updating this node's keys", () -> FileWork.done(this::run));
+    }
+
+    /** Adopts what the local cluster state has, and starts writing what it lacks. A failed write is repeated by a later call. */
+    synchronized Void run() throws IOException {
+        long generation = session.identity().generation(); // Read first: a recovery stops the member before it changes.
+        Member member = session.currentMember().orElse(null);
+        RegistryState state = member == null ? null : member.registry().now();
+        if (state == null || (state.equals(adopted) && leftNs.isEmpty())) {
+            return null;
+        }
+        keys.admitted.update(generation, state);
+        Optional<CredentialsEntry> carried = member.catalog().now().find(Kind.CREDENTIALS, CredentialsEntry.NAME);
+        if (carried.isPresent()) {
+            keys.rotate(carried.get());
+        }
+        List<Op> ops = new ArrayList<>();
+        // A recovered cluster state starts without the credentials.
+        if (carried.map(CredentialsEntry::serial).orElse(0L) < keys.serial()) {
+            ops.add(Kind.CREDENTIALS.put(CredentialsEntry.NAME, keys.current()));
+        }
+        // The garbage collector of an older node refuses to run while it finds unknown keys.
+        if (keys.credentials() != null && (keys.admitted.list().isPresent() || member.catalog().now().allHaveLevel(HostEntry.TEAM_LEVEL))) {
+            ops.addAll(keyChanges(member, state));
+        }
+        adopted = ops.isEmpty() ? state : null;
+        if (!ops.isEmpty() && writing.isDone() && !member.isCutOff()) {
+            List<Compare> unchanged = Stream.of(Kind.CREDENTIALS.key(CredentialsEntry.NAME), Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED)).map(state::unchanged).toList();
+            writing = member.registry().commit(new Txn(UUID.randomUUID().toString(), unchanged, ops)).toCompletableFuture();
+        }
+        return null;
+    }
+
+    /** Binds this host's key, and only that, to its id. Deletes the keys of hosts that have left. */
+    private List<Op> keyChanges(Member member, RegistryState state) throws IOException {
+        String self = member.identity().hostId();
+        String own = keys.hostKey().fingerprint();
+        Map<String, String> hosts = AdmittedKeys.keysIn(state);
+        List<Op> ops = new ArrayList<>();
+        if (!self.equals(hosts.get(own)) && state.get(Kind.HOSTS.key(self)).isPresent() && !AdmittedKeys.isRemoved(state, own)) {
+            ops.add(Kind.ADMITTED_KEYS.put(own, self));
+        }
+        leftNs.keySet().retainAll(hosts.keySet());
+        hosts.forEach((key, host) -> {
+            boolean left = state.get(HostDirectory.FORMER + host).isPresent() && state.get(Kind.HOSTS.key(host)).isEmpty();
+            if ((host.equals(self) && !key.equals(own)) || (left && System.nanoTime() - leftNs.computeIfAbsent(key, first -> System.nanoTime()) > LEAVE_NS)) {
+                ops.add(Kind.ADMITTED_KEYS.delete(key));
+            }
+        });
+        return ops;
+    }
+
+    @Override
+    public void close() {
+        lane.shutdownNow();
+    }
+}

@@ -1,0 +1,87 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.cluster.security.ApiTls;
+import java.util.Objects;
+import dev.stardust.cluster.security.Trust;
+import dev.stardust.ops.access.ClusterAccess;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.io.IOException;
+import dev.stardust.ops.api.Caller;
+import java.util.Optional;
+import java.security.cert.X509Certificate;
+import dev.stardust.ops.access.AuditLog;
+import javax.net.ssl.SSLContext;
+import dev.stardust.ops.api.AccessControl;
+import dev.stardust.cluster.security.OwnCertificate;
+import dev.stardust.ops.api.Door;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.cluster.security.Credentials;
+
+/** The authentication settings of this node's HTTP API. */
+final class NodeDoor implements Door {
+    private final Settings settings;
+    private final NodeKeys keys;
+    private final ClusterSession session;
+    private final OwnCertificate own;
+    private final AccessControl access;
+    private Credentials served;
+    private SSLContext context;
+
+    NodeDoor(Settings settings, NodeKeys keys, ClusterSession session, AuditLog audit) {
+        this.settings = settings;
+        this.keys = keys;
+        this.session = session;
+        own = new OwnCertificate(settings.data().resolve("api-certificate.pem"), settings.data().resolve("api-key.pem"));
+        try {
+            own.validate();
+        } catch (IOException e) {
+            throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
+        }
+        access = new ClusterAccess(settings, session::currentMember, this::hostOf, audit);
+    }
+
+    private Optional<Caller> hostOf(X509Certificate certificate) {
+        String key = Trust.fingerprint(certificate.getPublicKey());
+        return keys.admitted.list().map(admitted -> {
+            if (admitted.hosts().containsKey(key)) {
+                return Caller.NODE;
+            }
+            throw AdmittedKeys.isRemoved(session.state(), key)
+                    ? ClusterException.detailed(ErrorCode.REFUSED, "this host was removed from the cluster", ErrorDetail.Kind.HOST_REMOVED.detail())
+                    : ClusterException.detailed(ErrorCode.REFUSED,
+                            "the cluster has not admitted this host's key: join with a token from 'stardust cluster token'", ErrorDetail.Kind.FORBIDDEN.detail());
+        });
+    }
+
+    @Override
+    public String token() {
+        return keys.token();
+    }
+
+    @Override
+    public boolean isRootToken(String given) {
+        return keys.isRootToken(given);
+    }
+
+    @Override
+    public AccessControl access() {
+        return access;
+    }
+
+    @Override
+    public synchronized Optional<SSLContext> tls() {
+        Credentials now = keys.credentials();
+        if (!Objects.equals(now, served)) {
+            served = now;
+            context = now == null ? null : ApiTls.context(now, own);
+        }
+        return Optional.ofNullable(context);
+    }
+
+    @Override
+    public boolean takesPlainText() {
+        return keys.stage().takesPlainText() && settings.insecure();
+    }
+}
