@@ -41,7 +41,7 @@ public final class Cli {
         this(Map.of());
     }
 
-    private Cli(Map<String, String> environment) {
+    Cli(Map<String, String> environment) {
         this.environment = environment;
     }
 

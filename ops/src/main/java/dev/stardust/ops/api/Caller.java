@@ -39,7 +39,7 @@ public record Caller(String token, String id, Role role, String prefix, Grants g
 
     /** Returns the cluster network that the caller's VMs get instead of NAT, or null if they get NAT. */
     public String defaultNetwork() {
-        return isAdministrator() || grants.nat() ? null : prefix + "default";
+        return isAdministrator() || grants.nat() ? null : (prefix.isEmpty() || prefix.endsWith("-") ? prefix : prefix + "-") + "default";
     }
 
     /** @param what the kind of object, such as "VM" */

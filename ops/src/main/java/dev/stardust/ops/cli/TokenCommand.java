@@ -35,7 +35,11 @@ final class TokenCommand {
     /** Returns a name that the command has chosen, with the prefix of a limited token. */
     static String withPrefix(ApiClient client, String name) {
         String prefix = client.hasNamedToken() ? client.ask(Tokens.SELF, null).prefix() : null;
-        return prefix == null || name.startsWith(prefix) ? name : prefix + name.substring(Math.max(0, prefix.length() + name.length() - MAX_NAME));
+        if (prefix == null || name.startsWith(prefix)) {
+            return name;
+        }
+        String start = prefix.endsWith("-") ? prefix : prefix + "-";
+        return start + name.substring(Math.max(0, start.length() + name.length() - MAX_NAME));
     }
 
     private static String limits(Tokens.Token token) {

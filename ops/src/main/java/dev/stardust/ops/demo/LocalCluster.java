@@ -1,5 +1,6 @@
 package dev.stardust.ops.demo;
 
+import java.nio.file.Files;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
@@ -27,7 +28,6 @@ public final class LocalCluster implements AutoCloseable {
 
     private final Path folder;
     private final Path tokenFile;
-    private final String token;
     private final List<String> options;
     private final List<Member> members = new ArrayList<>();
 
@@ -68,7 +68,7 @@ public final class LocalCluster implements AutoCloseable {
         this.options = List.copyOf(options);
         this.folder = folder.toRealPath();
         this.tokenFile = this.folder.resolve("token");
-        this.token = TokenFile.loadOrCreate(tokenFile);
+        TokenFile.loadOrCreate(tokenFile);
     }
 
     /** The directory with all the cluster's files. */
@@ -120,7 +120,11 @@ public final class LocalCluster implements AutoCloseable {
 
     /** A client of a node's API. */
     public ApiClient client(Member member) {
-        return new ApiClient(member.address() + ":" + member.portBase(), token);
+        try {
+            return new ApiClient(member.address() + ":" + member.portBase(), Files.readString(tokenFile).strip());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Waits until a node's API reports this state: {@code member}, or {@code standby} if it has no cluster yet. */

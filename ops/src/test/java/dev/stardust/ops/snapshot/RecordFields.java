@@ -12,11 +12,11 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** Reads and changes the fields of nested records by path, such as {@code spec.disks.limit.iops}. A list stands for its first element. */
-final class RecordFields {
+public final class RecordFields {
     private RecordFields() {}
 
     /** Returns every field that the record's type declares. The fields below a missing record are null. */
-    static Map<String, Object> of(Record value) {
+    public static Map<String, Object> of(Record value) {
         Map<String, Object> fields = new TreeMap<>();
         collect("", value.getClass(), value, fields);
         return fields;

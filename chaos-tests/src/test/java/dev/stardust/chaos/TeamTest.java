@@ -1,0 +1,184 @@
+package dev.stardust.chaos;
+
+import dev.stardust.chaos.fault.TestCluster;
+import java.net.SocketTimeoutException;
+import java.net.InetAddress;
+import javax.net.ssl.SSLSocket;
+import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.cluster.security.Trust;
+import java.time.Instant;
+import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.membership.HostAddress;
+import java.util.List;
+import java.nio.file.Files;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Map;
+import dev.stardust.ops.demo.GuestLog;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import java.util.Set;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.HostKey;
+import java.io.IOException;
+import java.nio.file.Path;
+import dev.stardust.ops.demo.LocalCluster;
+import org.junit.jupiter.api.Timeout;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import org.junit.jupiter.api.Test;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.resource.Clusters;
+import javax.net.ssl.SSLParameters;
+
+/** Shares a cluster with a limited token, then loses a host and follows the procedure for that. */
+@Timeout(900)
+class TeamTest {
+    private static final String GUEST = "ws_mib=2 rate_mibs=1 disk_kibs=64 disk_ws_mib=1 hb_ms=250";
+    private static final String SMALL = " --memory 32MiB --args rate_mibs=0";
+
+    private LocalCluster nodes;
+    private Operator admin;
+
+    @Test
+    void sharesAClusterAndShutsALostHostOut(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {
+            nodes = cluster.nodes();
+            admin = new Operator(nodes, nodes.member("node-1"));
+            admin.type("token create ann").refused(6, "need TLS", "cluster secure");
+            admin.out("cluster secure");
+            String stateless = admin.out("cluster token").strip();
+            assertEquals("hosts that require host keys: node-1\n", admin.out("cluster secure --host-keys"));
+            Operator second = standby("node-2");
+            Operator third = standby("node-3");
+            join(second, stateless).refused(6, "used up");
+            String once = admin.out("cluster token").strip();
+            join(second, once).ok();
+            join(third, once).refused(6, "used up");
+            join(third, admin.out("cluster token --uses 2").strip()).ok();
+            cluster.run("web", second.at(), 32, GUEST);
+
+            Cli ann = assertLimitedOperator(second);
+
+            admin.out("cluster backup " + folder.resolve("backup"));
+            admin.out("token revoke ann");
+            ann.run("ps").refused(6, "token ann is revoked");
+            Path lost = loseHost(third);
+            assertShutOut(lost, second.at());
+
+            admin.out("migrate web --to node-1");
+            admin.out("cluster restore --yes " + folder.resolve("backup"));
+            assertEquals("", admin.out("token ls -q"));
+            assertShutOut(lost, admin.at());
+            assertEquals("running", admin.of("web", "state"));
+            assertEquals(0, GuestLog.read(admin.at().serialLog("web")).last().orElseThrow().errors());
+        }
+    }
+
+    private Operator standby(String name) throws IOException {
+        Member member = nodes.add(name, "127.0.0.1", LocalCluster.freePortBase(1), command -> command);
+        nodes.start(member);
+        nodes.awaitState(member, "standby", Operator.LIMIT_MS);
+        return admin.at(name);
+    }
+
+    private Cli.Answer join(Operator node, String token) throws Exception {
+        return node.type("cluster join 127.0.0.1:" + admin.at().portBase() + " --token " + token);
+    }
+
+    private Cli remote() {
+        return new Cli(Map.of("XDG_CONFIG_HOME", nodes.folder().resolve("config").toString()));
+    }
+
+    private Cli assertLimitedOperator(Operator node) throws Exception {
+        JsonNode created = admin.type("token create ann --role operator --prefix ann -o json").ok().json();
+        Path token = Files.writeString(nodes.folder().resolve("ann"), "\uFEFF" + created.path("token").asText() + "\r\n");
+        String address = "127.0.0.1:" + node.at().portBase();
+        Cli ann = remote();
+        ann.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
+        ann.fed(token, "login", address, "--fingerprint", created.path("fingerprint").asText()).ok();
+        assertTrue(ann.run("whoami").ok().out().contains("role:    operator"));
+
+        ann.run(("run --name ann-1" + SMALL).split(" ")).ok();
+        assertEquals("ann-1\n", ann.run("ps", "-q").ok().out());
+        ann.run("clone", "web", "--name", "ann-2").refused(6, "limited to names that start with 'ann'");
+        ann.run("device", "add", "ann-1", "--net", "nat").refused(6);
+        ann.run("drain", "node-1").refused(6, "needs the role administrator");
+        ann.run("rm", "--force", "ann-1").ok();
+        String audit = admin.out("audit --token ann");
+        assertTrue(audit.matches("(?s).*node-2 +ann +127.0.0.1 +accepted +POST /vms ann-1.*refused +POST /clones.*"), audit);
+        return ann;
+    }
+
+    /** Returns a copy of the lost host's credentials. */
+    private Path loseHost(Operator host) throws Exception {
+        Path copy = Files.createDirectory(nodes.folder().resolve("lost"));
+        Files.copy(nodes.tokenFile(), copy.resolve("token"));
+        for (String file : List.of("host.key", "authority.key", "authority.pem")) {
+            Files.copy(host.at().data().resolve(file), copy.resolve(file));
+        }
+        LocalCluster.killHost(host.at());
+        admin.await("/cluster", "alive", "2");
+        admin.out("node rm --force node-3");
+        assertFalse(admin.out("token rotate").contains("did not respond"));
+        assertFalse(admin.out("cluster rotate-ca").contains("did not respond"));
+        Process again = nodes.start(host.at());
+        assertEquals(6, again.waitFor());
+        assertTrue(Files.readString(host.at().data().resolve("node.log")).contains("this host was removed"));
+        return copy;
+    }
+
+    /** Tries the lost host's own key, a new key under its CA, and its root token. As a control, a member's key connects. */
+    private void assertShutOut(Path lost, Member at) throws Exception {
+        Authority authority = Authority.parse(Files.readString(lost.resolve("authority.key")));
+        HostAddress ports = HostAddress.ofPortBase("127.0.0.1", at.portBase());
+        Set<String> members = Set.of(keyOf(nodes.member("node-1").data()).fingerprint(), keyOf(nodes.member("node-2").data()).fingerprint());
+        Authority current = Authority.parse(Files.readString(at.data().resolve("authority.key")));
+        for (int port : List.of(ports.arteryPort(), ports.raftPort())) {
+            assertTrue(connects(credentials(current, keyOf(at.data()), members), port), "a member at " + port);
+        }
+        for (HostKey key : List.of(keyOf(lost), HostKey.create())) {
+            for (Authority signer : List.of(authority, current)) {
+                Credentials stranger = credentials(signer, key, members);
+                assertFalse(connects(stranger, ports.arteryPort()));
+                assertFalse(connects(stranger, ports.raftPort()));
+                assertThrows(CliException.class, () -> new ApiClient("127.0.0.1:" + at.portBase(), "", stranger.context()).get("/node"));
+            }
+        }
+        // The handshake still succeeds, because the old CA has signed the new one.
+        remote().run("ps", "--node", "https://127.0.0.1:" + at.portBase(), "--token-file", lost.resolve("token").toString()).refused(6, "wrong or missing API token");
+        String forged = JoinToken.of(authority, Instant.now().plusSeconds(60)).text();
+        assertThrows(CliException.class, () -> new ApiClient("127.0.0.1:" + at.portBase(), "", Trust.of(lost.resolve("authority.pem")))
+                .ask(Clusters.ENROL, new Clusters.Token(forged, HostKey.create().fingerprint())));
+    }
+
+    private static HostKey keyOf(Path data) throws IOException {
+        return HostKey.parse(Files.readString(data.resolve("host.key")));
+    }
+
+    private static Credentials credentials(Authority authority, HostKey key, Set<String> trusted) {
+        Credentials credentials = new Credentials(authority, "127.0.0.1", Instant::now, TlsStage.REQUIRES, key);
+        credentials.admitOnly(trusted);
+        return credentials;
+    }
+
+    /** With TLS 1.3, a client learns of its refusal only when it reads. A server that accepts it sends data, or waits. */
+    private static boolean connects(Credentials credentials, int port) {
+        try (SSLSocket socket = (SSLSocket) credentials.context().getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), port)) {
+            SSLParameters parameters = socket.getSSLParameters();
+            parameters.setApplicationProtocols(new String[] {"h2"});
+            socket.setSSLParameters(parameters);
+            socket.startHandshake();
+            socket.setSoTimeout(3_000);
+            return socket.getInputStream().read() >= 0;
+        } catch (SocketTimeoutException e) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+}
