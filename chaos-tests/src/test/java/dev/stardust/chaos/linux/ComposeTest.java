@@ -64,6 +64,14 @@ class ComposeTest {
               name: {file: site/name}
             """;
 
+    private static final String STORES =
+            """
+            name: stores
+            services:
+              %s: {image: box, scale: %d, mem_limit: 32m, command: [sleep, "9999"], stop_grace_period: 0s, volumes: ["data:/data", /var/cache]}
+            volumes: {data: }
+            """;
+
     private Operator user;
     private Cli cli;
     private Path directory;
@@ -131,6 +139,9 @@ class ComposeTest {
             user.out("deployment rm my-app");
             user.out("secret rm token");
             assertEquals("my-app-db.data\n", user.out("volume ls -q"));
+
+            write(STORES.formatted("db", 2));
+            assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));
         }
     }
 
@@ -139,8 +150,11 @@ class ComposeTest {
         assertContains(run("deploy"), 0, "stardust deployment promote my-app");
         assertEquals("2 1 2", versions("1", "2", "s1"));
         assertContains(run("deploy"), 4, "held after the canaries");
+        user.type("deployment stop my-app").refused(4, "held after the canaries");
         user.out("stop my-app-web-1");
-        user.at("node-2").out("deployment promote my-app");
+        String promoted =
+                user.at("node-2").type("deployment promote my-app").ok().err();
+        assertFalse(promoted.contains("running the job"), promoted);
         assertEquals("2 2", versions("1", "2"));
         user.type("inspect my-app-web-s1").refused(3);
     }
@@ -166,16 +180,19 @@ class ComposeTest {
             user.out("deployment rollback my-app");
             assertEquals(
                     "first\nfirst\n",
-                    user.shell("my-app-web-1", "cat /etc/new/name") + awaitDatabase("cat /etc/site/name"));
+                    user.shell("my-app-web-1", "cat /etc/new/name") + awaitShell("my-app-db", "cat /etc/site/name"));
             user.type("inspect my-app-web-s1").refused(3);
             user.type("deployment promote my-app").refused(4, "no held update");
             Files.writeString(directory.resolve("site/name"), "first\n");
 
             write(PROJECT.formatted(3, 2));
             assertContains(run("deploy"), 6, "halted");
+            user.type("deployment scale my-app web=3").refused(4, "has halted");
             setSecret("token", "halted");
-            assertEquals("halted", awaitDatabase("cat /run/secrets/token"));
-            assertEquals("halted", user.get("/deployments/my-app").at("/summary/status").asText());
+            assertEquals("halted", awaitShell("my-app-db", "cat /run/secrets/token"));
+            assertEquals(
+                    "halted",
+                    user.get("/deployments/my-app").at("/summary/status").asText());
             String rollback = user.type("deployment rollback my-app").ok().err();
             assertFalse(rollback.contains("running the job"), rollback);
             assertEquals("1 1", versions("1", "2"));
@@ -266,13 +283,34 @@ class ComposeTest {
             run("deploy", "--runtime", "container").ok();
             user.await("/vms/built-app", "health", "healthy");
             assertEquals("one\n", Files.readString(directory.resolve("out/word")));
-            String again = run("deploy", "--runtime", "container", "--build").ok().err();
+            String again =
+                    run("deploy", "--runtime", "container", "--build").ok().err();
             assertFalse(again.contains("restarting"), again);
 
             write(project.formatted("two"));
             assertContains(run("deploy", "--runtime", "container", "--build"), 0, "with a fresh disk");
             user.await("/vms/built-app", "health", "healthy");
             assertEquals("two\n", Files.readString(directory.resolve("out/word")));
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void replicasAndRenamedServicesKeepTheirVolumes() throws Exception {
+        try (NetworkHosts hosts = new NetworkHosts(7)) {
+            begin(hosts);
+            write(STORES.formatted("db", 2));
+            run("deploy", "--runtime", "container").ok();
+            awaitShell("stores-db-1", "echo one >/data/own");
+            awaitShell("stores-db-2", "echo two >/data/own");
+            user.out("deployment scale stores db=1");
+            user.out("rm stores-db-2");
+            user.out("deployment scale stores db=2");
+            assertEquals("two\n", awaitShell("stores-db-2", "cat /data/own"));
+
+            write(STORES.formatted("renamed", 2));
+            run("deploy", "--runtime", "container", "--prune").ok();
+            assertEquals("one\n", awaitShell("stores-renamed-1", "cat /data/own"));
         }
     }
 
@@ -322,9 +360,9 @@ class ComposeTest {
         }
     }
 
-    private String awaitDatabase(String script) throws Exception {
-        user.await("/vms/my-app-db", "ready", "true");
-        return user.shell("my-app-db", script);
+    private String awaitShell(String vm, String script) throws Exception {
+        user.await("/vms/" + vm, "ready", "true");
+        return user.shell(vm, script);
     }
 
     private String versions(String... replicas) {

@@ -26,11 +26,13 @@ public record ImageBuild(String context, String dockerfile, String inline, List<
     /**
      * Builds the image, and returns its archive in {@code work}.
      *
+     * @param cached whether the builder may use its cache for a build with arguments
      * @param environment the caller's, whose {@code PATH} selects the builder
      * @param log receives the builder's output
      * @throws ClusterException REFUSED if there is no builder, or if the build fails
      */
-    public Path run(String name, Path work, Map<String, String> environment, OutputStream log) throws IOException {
+    public Path run(String name, Path work, boolean cached, Map<String, String> environment, OutputStream log)
+            throws IOException {
         Path builder = BUILDERS.stream()
                 .flatMap(program -> Stream.of(
                                 environment.getOrDefault("PATH", "").split(":", -1))
@@ -48,6 +50,10 @@ public record ImageBuild(String context, String dockerfile, String inline, List<
         List<String> build = new ArrayList<>(List.of("build", "--tag", tag));
         if (!builder.endsWith("docker")) {
             build.addAll(List.of("--format", "docker", "--layers")); // The OCI format has no HEALTHCHECK.
+            // The cache of buildah 1.28 ignores the values of arguments in ENV steps.
+            if (!cached && options.stream().anyMatch(option -> option.startsWith("--build-arg="))) {
+                build.add("--no-cache");
+            }
         }
         if (inline != null) {
             build.add("--file=" + Files.writeString(work.resolve("Dockerfile"), inline));

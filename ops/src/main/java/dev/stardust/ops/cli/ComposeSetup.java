@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Images;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.compose.ServiceImage;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;
+import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Sought;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Volumes;
@@ -35,6 +35,9 @@ final class ComposeSetup {
     }
 
     private static final int ID_DIGITS = 16;
+
+    /** Too few to confirm the guess of a secret argument. */
+    private static final int OPTION_DIGITS = 4;
 
     private final ApiClient client;
     private final Translation compose;
@@ -150,10 +153,24 @@ final class ComposeSetup {
     private void build(ServiceImage image, boolean exists) throws IOException {
         Path work = Files.createTempDirectory("stardust-build-");
         try {
-            Path archive = image.build().run(image.name(), work, CliContext.current().environment(), err);
-            // The configuration's file name is the image's id, and the cluster records the archive's name.
-            String source = "build-" + Sha256.of(ImageLoadCommand.manifestField(archive, "the built image", "Config").orElseGet(work::toString)).substring(0, ID_DIGITS) + ".tar";
-            if (!exists || !source.equals(client.ask(Images.INSPECT, null, image.name()).source())) {
+            // The cluster records the archive's name, which therefore holds the options and the image's id.
+            String before = exists
+                    ? String.valueOf(
+                            client.ask(Images.INSPECT, null, image.name()).source())
+                    : "";
+            String options =
+                    "build-" + Sha256.of(image.build().options().toString()).substring(0, OPTION_DIGITS) + "-";
+            Path archive = image.build()
+                    .run(
+                            image.name(),
+                            work,
+                            before.startsWith(options),
+                            CliContext.current().environment(),
+                            err);
+            String id = ImageLoadCommand.manifestField(archive, "the built image", "Config")
+                    .orElseGet(work::toString);
+            String source = options + Sha256.of(id).substring(0, ID_DIGITS) + ".tar";
+            if (!source.equals(before)) {
                 ImageLoadCommand.replace(client, Files.move(archive, work.resolve(source)), image.name());
             }
         } finally {

@@ -51,7 +51,7 @@ final class EnvFile {
                 advance(key.end());
                 String value = key.group(2) == null
                         ? outer.apply(key.group(1))
-                        : value(at, template -> interpolation.expand(template, at, variables));
+                        : value(at, template -> interpolation.expandConfidential(template, at, variables));
                 if (value != null) {
                     Value variable = Value.text(at, value);
                     variable.template = "";

@@ -20,6 +20,7 @@ final class Interpolation {
     private final Findings findings;
     private long expansion;
     private long substitutions;
+    private boolean confidential;
 
     Interpolation(Findings findings) {
         this.findings = findings;
@@ -39,6 +40,16 @@ final class Interpolation {
 
     String expand(String text, Position at, UnaryOperator<String> variables) {
         return expand(text, at, variables, 0);
+    }
+
+    /** For a value that may be a password, of which no message may quote a part. */
+    String expandConfidential(String text, Position at, UnaryOperator<String> variables) {
+        confidential = true;
+        try {
+            return expand(text, at, variables);
+        } finally {
+            confidential = false;
+        }
     }
 
     private String expand(String text, Position at, UnaryOperator<String> variables, int depth) {
@@ -102,7 +113,12 @@ final class Interpolation {
             return value;
         }
         if (operator.isEmpty()) {
-            findings.warn(at, "", "the variable " + name + " is not set, so it counts as empty");
+            findings.warn(
+                    at,
+                    "",
+                    confidential
+                            ? "a variable in this value is not set, so it counts as empty. If the $ belongs to the value, put the value in single quotes"
+                            : "the variable " + name + " is not set, so it counts as empty");
             return "";
         }
         String word = expand(form.group(4), at, variables, depth + 1);

@@ -53,8 +53,11 @@ final class ServiceEntry {
 
     /** A count would give a single replica another volume than the service has without it. */
     static boolean hasCount(Value service) {
-        return !replicas(service).isNull() && (replicas(service).number(1) != 1 || service.get("volumes").children()
-                .noneMatch(mount -> mount.get("type").string().equals("volume")));
+        return !replicas(service).isNull()
+                && (replicas(service).number(1) != 1
+                        || service.get("volumes")
+                                .children()
+                                .noneMatch(mount -> mount.get("type").string().equals("volume")));
     }
 
     Value translate(ServiceNetworks networks, ServiceMounts mounts) {
@@ -252,7 +255,10 @@ final class ServiceEntry {
         if (!policy.isNull()) {
             int attempts = policy.get("max_attempts").number(0);
             if (attempts > 0 && policy.get("condition").string("any").equals("any")) {
-                findings.warn(policy.get("max_attempts").at, path + ".deploy.restart_policy.max_attempts", "has no effect: it needs 'condition: on-failure'");
+                findings.warn(
+                        policy.get("max_attempts").at,
+                        path + ".deploy.restart_policy.max_attempts",
+                        "has no effect: it needs 'condition: on-failure'");
             }
             chosen = switch (policy.get("condition").string("any")) {
                 case "none" -> "no";

@@ -159,7 +159,8 @@ final class ServiceMounts {
             findings.warn(
                     mount.at,
                     "services." + service + ".volumes",
-                    "each replica gets its own volume " + volume + "-N, so the replicas share no files, and do not see those in " + volume);
+                    "each replica gets its own volume " + volume
+                            + "-N, so the replicas share no files, and do not see those in " + volume);
         }
     }
 

@@ -1,18 +1,17 @@
 package dev.stardust.ops.compose;
 
-import java.util.HashMap;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Node;
 import dev.stardust.vm.spec.NodeParser;
-import dev.stardust.vm.spec.SpecError;
 import dev.stardust.vm.spec.SpecException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,7 +19,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.yaml.snakeyaml.DumperOptions;
 import org.yaml.snakeyaml.Yaml;
@@ -135,28 +133,16 @@ public final class Translation {
 
     /** The errors have their positions in the Compose files, and name services instead of entries. */
     private void validate() {
-        try {
-            DeploymentSpec.of(document.toNode());
-        } catch (SpecException e) {
-            List<String> services = List.copyOf(entries.keySet());
-            Pattern entry = Pattern.compile("vms\\[([0-9]+)]\\.?");
-            throw new SpecException(e.errors().stream()
-                    .map(error -> new SpecError(
-                            error.file(),
-                            error.line(),
-                            error.column(),
-                            entry.matcher(error.path())
-                                    .replaceAll(index -> Matcher.quoteReplacement(
-                                            "services." + services.get(Integer.parseInt(index.group(1))) + ", field ")),
-                            error.message()))
-                    .toList());
-        }
+        List<String> services = List.copyOf(entries.keySet());
+        DeploymentSpec.of(document.toNode(), i -> "services." + services.get(i));
     }
 
     /** The usual name omits the registry, so two references of a project can have the same one. */
     String imageName(Reference reference) {
         String usual = reference.imageName();
-        return references.computeIfAbsent(usual, first -> reference).equals(reference) ? usual : Names.hashed(usual, reference.toString(), MAX_NAME);
+        return references.computeIfAbsent(usual, first -> reference).equals(reference)
+                ? usual
+                : Names.hashed(usual, reference.toString(), MAX_NAME);
     }
 
     /** Returns a reference to a value that is stored as a secret of this project. */

@@ -156,14 +156,14 @@ final class Value {
     /** The methods that follow treat null as empty, and fail for a value of another type. */
     Map<String, Value> map() {
         if (entries == null && !isNull()) {
-            throw error("expected a map");
+            throw error("expected a map: write 'key: value' for each entry");
         }
         return entries == null ? Map.of() : entries;
     }
 
     List<Value> list() {
         if (items == null && !isNull()) {
-            throw error("expected a list");
+            throw error("expected a list: put the items in [brackets], or each on a line that starts with '- '");
         }
         return items == null ? List.of() : items;
     }
@@ -171,7 +171,10 @@ final class Value {
     /** Returns a scalar as Compose reads it, which drops the spelling of a number or a boolean. */
     String string() {
         if (text == null) {
-            throw error(isNull() ? "a value is missing" : "expected a string");
+            throw error(
+                    isNull()
+                            ? "a value is missing"
+                            : "expected a string: write variables in a list as NAME=value, and quote text that contains ': '");
         }
         String digits = text.replace("_", "");
         if (kind == Node.Kind.BOOLEAN && text.matches("(?i)true|false")) {

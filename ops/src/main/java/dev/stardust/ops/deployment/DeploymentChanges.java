@@ -102,11 +102,21 @@ public record DeploymentChanges(
 
     /** Tries every VM, also after a failure. */
     public CompletionStage<Plan> stop(String name, String caller) {
+        if (isHeld(name)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot stop deployment " + name
+                            + ": its update is held after the canaries. Promote it or roll it back first, or stop single VMs with 'stardust stop'");
+        }
         Map<String, String> failures = new ConcurrentSkipListMap<>();
         return views.get(name)
                 .thenCompose(details -> inStopOrder(
                         details.vms(), vm -> vms.shutDown(vm.name(), caller).exceptionally(failure -> {
-                            failures.put(vm.name(), "cannot stop " + vm.name() + ": " + Causes.text(failure));
+                            // The host of a VM that a deploy has not reached does not know it.
+                            if (!(Causes.of(failure) instanceof ClusterException e
+                                    && e.code() == ErrorCode.NOT_FOUND)) {
+                                failures.put(vm.name(), "cannot stop " + vm.name() + ": " + Causes.text(failure));
+                            }
                             return null;
                         })))
                 .thenCompose(done -> views.get(name))
@@ -118,6 +128,15 @@ public record DeploymentChanges(
                     }
                     return new Plan(name, List.of(), null, null, details.vms());
                 });
+    }
+
+    private boolean isHeld(String name) {
+        return node.get()
+                .catalog()
+                .now()
+                .find(Kind.ROLLOUTS, name)
+                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
+                .isPresent();
     }
 
     /** Acts on each VM after all VMs that depend on it. */
@@ -140,13 +159,7 @@ public record DeploymentChanges(
 
     public CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
         return history(name).thenCompose(all -> {
-            if (number == null
-                    && node.get()
-                            .catalog()
-                            .now()
-                            .find(Kind.ROLLOUTS, name)
-                            .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
-                            .isPresent()) {
+            if (number == null && isHeld(name)) {
                 return deployments.starter().release(name, true, job::partial);
             }
             Integer wanted = number == null ? previousRevision(all) : number;

@@ -110,7 +110,14 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
 
     /** Deploys a stored revision again, to roll back or to scale. */
     CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
-        return deploy(withoutCanary(revision), revision, null, scaled, "", job::partial, scaled.isEmpty() ? Resolved::forRollback : Resolved::withoutShrinking);
+        return deploy(
+                withoutCanary(revision),
+                revision,
+                null,
+                scaled,
+                "",
+                job::partial,
+                scaled.isEmpty() ? Resolved::forRollback : Resolved::withoutShrinking);
     }
 
     /** Deploys some VMs of the current revision again. They keep their disks. */

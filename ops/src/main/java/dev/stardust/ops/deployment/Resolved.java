@@ -9,7 +9,12 @@ import java.util.List;
 import java.util.Set;
 
 /** VMs whose names were resolved against {@code picture}. */
-record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, LiveChanges verdicts, DeployOptions.Purpose purpose) {
+record Resolved(
+        Picture picture,
+        List<VmEntry> vms,
+        List<DiskResize> resizes,
+        LiveChanges verdicts,
+        DeployOptions.Purpose purpose) {
     Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, LiveChanges verdicts) {
         this(picture, vms, resizes, verdicts, null);
     }

@@ -1,7 +1,5 @@
 package dev.stardust.ops.secret;
 
-import dev.stardust.vm.catalog.RolloutEntry;
-import java.util.Optional;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -15,12 +13,14 @@ import dev.stardust.ops.vm.VmService;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Startup;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -91,7 +91,8 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
 
         private CompletionStage<Void> roll(String deployment, List<Vm> users) {
             Picture now = node.get().catalog().now();
-            Map.Entry<Integer, Revision> last = deployment.isEmpty() ? null : Revision.all(now, deployment).lastEntry();
+            Map.Entry<Integer, Revision> last =
+                    deployment.isEmpty() ? null : Revision.all(now, deployment).lastEntry();
             Optional<RolloutEntry> rollout = now.find(Kind.ROLLOUTS, deployment);
             if (last != null
                     && SecretReferences.namedBy(List.of(last.getValue())).stream()
@@ -102,11 +103,14 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
                 return CompletableFuture.completedStage(null);
             }
             if (rollout.filter(RolloutEntry::unfinished).isPresent()) {
-                throw new ClusterException(ErrorCode.CONFLICT, "its update is unfinished. Wait for it, or promote or roll back its canaries");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "its update is unfinished. Wait for it, or promote or roll back its canaries");
             }
             // The VMs of a halted deploy keep their revisions.
-            Predicate<String> inFile =
-                    last == null || rollout.isPresent() ? vm -> false : last.getValue().vmNames();
+            Predicate<String> inFile = last == null || rollout.isPresent()
+                    ? vm -> false
+                    : last.getValue().vmNames();
             Set<String> rolled = new TreeSet<>();
             CompletionStage<Void> done = CompletableFuture.completedStage(null);
             for (Vm vm : users) {

@@ -127,15 +127,17 @@ final class TranslationTest {
 
     @Test
     void keepsTheImagesOfTwoRegistriesApartAndTheVolumeOfOneReplica() throws IOException {
-        Map<String, VmSpec> vms = vms(translate(
-                """
+        Map<String, VmSpec> vms = vms(
+                translate(
+                        """
                 services:
                   a: {image: "ghcr.io/team/app", scale: 1, volumes: ["data:/data"]}
                   b: {image: "quay.io/team/app", scale: 1}
                 volumes: {data: }
                 """));
 
-        assertEquals("my-app-data", vms.get("my-app-a").extras().volumes().get(0).name());
+        assertEquals(
+                "my-app-data", vms.get("my-app-a").extras().volumes().get(0).name());
         assertNotEquals(vms.get("my-app-a").disks(), vms.get("my-app-b-1").disks());
     }
 
@@ -143,7 +145,9 @@ final class TranslationTest {
     void refusesPortRangesThatAliasesMultiply() {
         assertRefused(
                 "x-s: &s {image: a, ports: [1-2000]}\nservices:\n"
-                        + IntStream.range(0, 10_000).mapToObj(i -> "  s" + i + ": *s\n").collect(Collectors.joining()),
+                        + IntStream.range(0, 10_000)
+                                .mapToObj(i -> "  s" + i + ": *s\n")
+                                .collect(Collectors.joining()),
                 "more than 20000 ports");
     }
 

@@ -1,7 +1,5 @@
 package dev.stardust.ops.snapshot;
 
-import dev.stardust.vm.spec.Startup;
-import dev.stardust.vm.spec.SecretUse;
 import static java.util.Map.entry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -46,8 +44,10 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
@@ -118,7 +118,7 @@ class CopiedSettingsTest {
                     .terminal(true)
                     .input(true)
                     .health(new HealthCheck(List.of("true"), 5, 2, 3, 60, true))
-.stored(List.of(new SecretUse("db", "0123456789ab", "password", null)))
+                    .stored(List.of(new SecretUse("db", "0123456789ab", "password", null)))
                     .setup(new GuestSetup(
                             "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20))
                     .build())
@@ -143,8 +143,9 @@ class CopiedSettingsTest {
                     .apart(true)
                     .gc(new GcPolicy(60, List.of(GcPolicy.PACK), 20))
                     .idleTimeoutS(30)
-.startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
-.freshDisk(true).pruneReplicas(true)
+                    .startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
+                    .freshDisk(true)
+                    .pruneReplicas(true)
                     .build())
             .build();
 
@@ -190,8 +191,8 @@ class CopiedSettingsTest {
             entry("spec.networks.ports", "the original holds the ports"),
             entry("spec.extras.volumes.name", "a copy gets its own volume"),
             entry("spec.extras.folders", "host directories must be granted again"),
-entry("rules.freshDisk", "only a deploy uses it"),
-entry("rules.pruneReplicas", "only a deploy uses it"));
+            entry("rules.freshDisk", "only a deploy uses it"),
+            entry("rules.pruneReplicas", "only a deploy uses it"));
 
     private static final Map<String, String> NOT_IN_A_BUNDLE = Map.ofEntries(
             entry("spec.networks.bridge", "a resource of the host"),
@@ -209,15 +210,24 @@ entry("rules.pruneReplicas", "only a deploy uses it"));
             entry("snapshots", "a stranger's VM must not fill the chunk store"));
 
     private static final Map<String, String> NOT_IN_INSPECT = Map.of(
-            "spec.name", "shown as the key of the entry",
-            "spec.extras.shape.sockets", "shown as the length of the list of sockets",
-            "spec.boot.kernel", "shown as a description of the kernel",
-"rules.pruneReplicas", "it concerns the other VMs of the entry",
-            "rules.startup.entry", "the VM's name begins with it",
-            "spec.extras.volumes.populate", "it matters only while the volume is empty",
-            "spec.linux", "the image decides it, and 'image inspect' shows it",
-            "spec.extras.volumes.sizeMib", "the volume has the current size, and 'volume ls' shows it",
-            "spec.extras.volumes.content", "saved state");
+            "spec.name",
+            "shown as the key of the entry",
+            "spec.extras.shape.sockets",
+            "shown as the length of the list of sockets",
+            "spec.boot.kernel",
+            "shown as a description of the kernel",
+            "rules.pruneReplicas",
+            "it concerns the other VMs of the entry",
+            "rules.startup.entry",
+            "the VM's name begins with it",
+            "spec.extras.volumes.populate",
+            "it matters only while the volume is empty",
+            "spec.linux",
+            "the image decides it, and 'image inspect' shows it",
+            "spec.extras.volumes.sizeMib",
+            "the volume has the current size, and 'volume ls' shows it",
+            "spec.extras.volumes.content",
+            "saved state");
 
     private static boolean covers(String listed, String field) {
         return field.equals(listed) || field.startsWith(listed + ".");
@@ -293,7 +303,9 @@ entry("rules.pruneReplicas", "only a deploy uses it"));
     void aBundleKeepsEveryPortableSetting() throws BundleException {
         String packed =
                 PackedVm.of(SPEC, "", true).withPolicy(snapshot().policy()).json();
-        PackedVm opened = PackedVm.ofJson(packed, "v.smolmachine").disksAlone().withSecrets(Map.of("key", "/other", "password", "/another"));
+        PackedVm opened = PackedVm.ofJson(packed, "v.smolmachine")
+                .disksAlone()
+                .withSecrets(Map.of("key", "/other", "password", "/another"));
         Map<String, String> reasons = new HashMap<>(OWN_IN_A_COPY);
         reasons.putAll(NOT_IN_A_BUNDLE);
         assertDiffersOnlyIn(

@@ -1,15 +1,11 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import java.util.Set;
-import java.util.function.Predicate;
-import dev.stardust.vm.catalog.Revision;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.StartOrder;
@@ -22,6 +18,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The parts of a deploy's plan that concern dependencies, secrets, canaries and extra replicas. Has no side effects. */
 final class ApplicationPlan {
@@ -58,11 +58,27 @@ final class ApplicationPlan {
         }
     }
 
+    /** The last revision of a halted deploy may depend on a job that has failed. */
+    static void requireNotHalted(Picture picture, String deployment) {
+        if (picture.find(Kind.ROLLOUTS, deployment)
+                .filter(rollout -> rollout.state() == RolloutEntry.State.HALTED && rollout.ordered() != null)
+                .isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot scale or start deployment " + deployment
+                            + ": its last deploy has halted. Deploy a working file, or run 'stardust deployment rollback "
+                            + deployment + "' first");
+        }
+    }
+
     /** A deploy of some VMs must neither undo a later deploy, nor continue a halted one without its jobs. */
     static void requireCurrent(Picture picture, String deployment, Revision file) {
         Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
-        if (last == null || !last.getValue().describesSameVms(file) || picture.find(Kind.ROLLOUTS, deployment).isPresent()) {
-            throw new ClusterException(ErrorCode.CONFLICT, "deployment " + deployment + " was changed at the same time");
+        if (last == null
+                || !last.getValue().describesSameVms(file)
+                || picture.find(Kind.ROLLOUTS, deployment).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "deployment " + deployment + " was changed at the same time");
         }
     }
 

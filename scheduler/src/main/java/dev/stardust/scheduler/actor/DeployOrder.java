@@ -5,6 +5,7 @@ import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.StartOrder;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -20,6 +21,7 @@ final class DeployOrder {
     private final StartOrder order;
     private final List<List<Step>> stages;
     private final List<List<Step>> stops;
+    private final List<Step> releasing;
     private final Map<String, Long> surges;
     private final boolean holds;
 
@@ -43,6 +45,14 @@ final class DeployOrder {
         stops = new ArrayList<>(
                 new StartOrder(stopped.stream().map(DeployOrder::rules)).stages(stopped, DeployOrder::rules));
         Collections.reverse(stops);
+        Map<String, Boolean> onlyRead = kept.stream()
+                .flatMap(DeployOrder::volumes)
+                .collect(Collectors.toMap(VolumeMount::name, VolumeMount::readOnly, Boolean::logicalAnd));
+        releasing = stopped.stream()
+                .filter(step -> volumes(step)
+                        .anyMatch(volume -> onlyRead.containsKey(volume.name())
+                                && !(volume.readOnly() && onlyRead.get(volume.name()))))
+                .toList();
         surges = kept.stream()
                 .filter(step -> step.has(Startup.Role.SURGE))
                 .collect(Collectors.groupingBy(step -> rules(step).startup().entry(), Collectors.counting()));
@@ -50,6 +60,10 @@ final class DeployOrder {
 
     private static Rules rules(Step step) {
         return step.entry().ruled();
+    }
+
+    private static Stream<VolumeMount> volumes(Step step) {
+        return step.entry().spec().extras().volumes().stream();
     }
 
     private boolean isHeld(Step step, Map<String, Integer> canaries) {
@@ -68,6 +82,11 @@ final class DeployOrder {
     /** Returns the VMs to stop, dependents first. */
     List<List<Step>> stops() {
         return stops;
+    }
+
+    /** Returns the VMs to stop that hold a volume which another VM of the file needs. */
+    List<Step> releasing() {
+        return releasing;
     }
 
     /** Whether some replicas wait for a promotion. */

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.function.Predicate;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -49,6 +48,7 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -154,6 +154,9 @@ public final class DeploymentPlan {
         plan.requireKnown(options.freshDisks());
         if (!options.back()) {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
+        }
+        if (!options.scaled().isEmpty()) {
+            ApplicationPlan.requireNotHalted(picture, deployment);
         }
         if (options.partial()) {
             ApplicationPlan.requireCurrent(picture, deployment, options.revision());
@@ -362,7 +365,8 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
-        Predicate<String> isSurplus = ApplicationPlan.surplus(options.partial() || !options.scaled().isEmpty() ? List.of() : volumes.vms());
+        Predicate<String> isSurplus =
+                ApplicationPlan.surplus(options.partial() || !options.scaled().isEmpty() ? List.of() : volumes.vms());
         for (String name :
                 deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
             Placement place = picture.placements().get(name);
@@ -448,7 +452,17 @@ public final class DeploymentPlan {
                 null);
         boolean ordered = !options.back()
                 && volumes.vms().stream().anyMatch(vm -> vm.ruled().startup() != null);
-        return new Rollout(deployment, ordered ? entry.inOrder(options.purpose() == DeployOptions.Purpose.ROLLBACK ? RolloutEntry.Order.WITHOUT_JOBS : RolloutEntry.Order.WITH_JOBS) : entry, steps, stored, picture);
+        return new Rollout(
+                deployment,
+                ordered
+                        ? entry.inOrder(
+                                options.purpose() == DeployOptions.Purpose.ROLLBACK
+                                        ? RolloutEntry.Order.WITHOUT_JOBS
+                                        : RolloutEntry.Order.WITH_JOBS)
+                        : entry,
+                steps,
+                stored,
+                picture);
     }
 
     /**

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.function.Predicate;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.spec.Startup;
@@ -13,6 +12,8 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -55,6 +56,8 @@ final class DeploymentSteps {
     record HostRequest(Verb verb, DeploymentPlan.Step step) {}
 
     private enum Phase {
+        /** VMs that are no longer in the file are stopped first if others need their volumes. */
+        RELEASING,
         STARTING,
         REMOVING,
         CHANGING,
@@ -108,9 +111,10 @@ final class DeploymentSteps {
 
     /**
      * @param ordered whether the VMs follow their dependencies
-     * @param skipped accepts the jobs that do not run
+     * @param skipped accepts the jobs that do not run, and the VMs that need no further progress lines
      */
-    DeploymentSteps(List<DeploymentPlan.Step> steps, Update update, boolean ordered, Predicate<DeploymentPlan.Step> skipped) {
+    DeploymentSteps(
+            List<DeploymentPlan.Step> steps, Update update, boolean ordered, Predicate<DeploymentPlan.Step> skipped) {
         this.skipped = skipped;
         this.steps = List.copyOf(steps);
         this.update = update;
@@ -124,9 +128,10 @@ final class DeploymentSteps {
 
     private boolean isReported(DeploymentPlan.Step step) {
         VmChange.Kind kind = step.change().kind();
-        return !skipped.test(step) && (kind == VmChange.Kind.NEW
-                || kind == VmChange.Kind.RESTART
-                || (kind == VmChange.Kind.SAME && isJob(step)));
+        return !skipped.test(step)
+                && (kind == VmChange.Kind.NEW
+                        || kind == VmChange.Kind.RESTART
+                        || (kind == VmChange.Kind.SAME && isJob(step)));
     }
 
     private boolean isJob(DeploymentPlan.Step step) {
@@ -143,7 +148,7 @@ final class DeploymentSteps {
 
     /** Returns the first requests. */
     List<HostRequest> begin() {
-        return enter(Phase.STARTING);
+        return enter(Phase.RELEASING);
     }
 
     /**
@@ -184,7 +189,10 @@ final class DeploymentSteps {
             failures.add(new Failure(reply.code(), reply.vm() + ": " + reply.message()));
             jobFailed |= isJob(order.step());
             waiting.clear();
-        } else if (phase != Phase.REMOVING && phase != Phase.GOING_BACK && phase != Phase.RETIRING) {
+        } else if (phase != Phase.REMOVING
+                && phase != Phase.GOING_BACK
+                && phase != Phase.RETIRING
+                && phase != Phase.RELEASING) {
             done++;
         }
         note(order, reply);
@@ -198,6 +206,7 @@ final class DeploymentSteps {
 
     private Phase following() {
         return switch (phase) {
+            case RELEASING -> failures.isEmpty() ? Phase.STARTING : Phase.REMOVING;
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : afterFailure();
             case CHANGING -> isStepwise() && !failures.isEmpty() ? afterFailure() : afterStage();
             case STOPPING -> ++stage < order.stops().size() ? Phase.STOPPING : Phase.RETIRING;
@@ -245,6 +254,7 @@ final class DeploymentSteps {
 
     private Stream<HostRequest> requests() {
         return switch (phase) {
+            case RELEASING -> order.releasing().stream().map(step -> new HostRequest(Verb.STOP, step));
             case STARTING -> requests(order.stages().get(stage), Verb.START, VmChange.Kind.NEW);
             case CHANGING ->
                 Stream.concat(
@@ -291,14 +301,13 @@ final class DeploymentSteps {
         String vm = order.step().vm();
         boolean job = isJob(order.step());
         switch (order.verb()) {
-            case START -> note((job ? "running the job " : "starting ") + vm);
             case RETIRE -> note("removing the extra replica " + vm);
             case REMOVE -> note("removing the new VM " + vm);
             case STOP -> note("stopping " + vm + " if it is running");
             case BACK -> note("rolling back " + vm);
-            case RUN_AS -> {
+            case START, RUN_AS -> {
                 if (isReported(order.step())) {
-                    note((job ? "running the job " : "updating ") + vm);
+                    note((job ? "running the job " : order.verb() == Verb.START ? "starting " : "updating ") + vm);
                 }
             }
         }
@@ -444,6 +453,11 @@ final class DeploymentSteps {
         if (failures.size() > MAX_FAILURES) {
             lines.add("and " + (failures.size() - MAX_FAILURES) + " more");
         }
-        return String.join("\n", lines) + outcome;
+        return String.join("\n", lines)
+                + outcome
+                + order.releasing().stream()
+                        .limit(MAX_FAILURES)
+                        .map(step -> "\n" + step.vm() + " had to stop first, to release a volume: see 'stardust ps'")
+                        .collect(Collectors.joining());
     }
 }

@@ -171,7 +171,9 @@ final class Rollout {
 
     /** Whether a job only gets its entry, and does not run. */
     boolean skips(Step step) {
-        return entry.ordered() == RolloutEntry.Order.WITHOUT_JOBS && step.has(Startup.Role.JOB) && step.before() != null;
+        return entry.ordered() == RolloutEntry.Order.WITHOUT_JOBS
+                && step.has(Startup.Role.JOB)
+                && step.before() != null;
     }
 
     boolean isStored() {
@@ -328,7 +330,10 @@ final class Rollout {
 
     /** Records that a VM is healthy or that a job has completed, so that the next leader does not wait for it again. */
     Change<Void> markHealthy(Picture now, Step step) {
-        boolean recorded = stored && (step.change().kind() == VmChange.Kind.RESTART || step.has(Startup.Role.JOB) || (isOrdered() && step.change().kind() == VmChange.Kind.NEW));
+        boolean recorded = stored
+                && (step.change().kind() == VmChange.Kind.RESTART
+                        || step.has(Startup.Role.JOB)
+                        || (isOrdered() && step.change().kind() == VmChange.Kind.NEW));
         return change(now, step, recorded ? List.of(record(step, Stage.HEALTHY, step.before())) : List.of());
     }
 

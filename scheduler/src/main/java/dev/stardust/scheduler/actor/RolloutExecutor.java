@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.spec.Startup;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -12,6 +11,7 @@ import dev.stardust.scheduler.actor.RolloutWriter.HandedOver;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.spec.Startup;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -53,7 +53,11 @@ final class RolloutExecutor {
         this.rollout = rollout;
         this.writer = new RolloutWriter(catalog, rollout);
         this.progress = progress;
-        this.steps = new DeploymentSteps(rollout.steps(), rollout.update(), rollout.isOrdered(), rollout::skips);
+        this.steps = new DeploymentSteps(
+                rollout.steps(),
+                rollout.update(),
+                rollout.isOrdered(),
+                step -> rollout.skips(step) || (rollout.isOrdered() && rollout.wasHealthy(step)));
         this.requests = new RolloutRequests(catalog, hosts, rollout, writer);
         this.waits = new RolloutWaits(catalog, hosts, rollout, writer, steps.order());
     }
@@ -153,7 +157,9 @@ final class RolloutExecutor {
         if (steps.halted()) {
             String why = steps.firstFailure();
             return each(
-                            Rollout.deleting(steps.unstarted().stream().filter(step -> !rollout.wasHealthy(step)).toList()),
+                            Rollout.deleting(steps.unstarted().stream()
+                                    .filter(step -> !rollout.wasHealthy(step))
+                                    .toList()),
                             batch -> writer.write("removing the VMs that were not started", batch))
                     .thenCompose(removed -> writer.write("halting an update", picture -> rollout.halt(picture, why)));
         }
@@ -210,7 +216,9 @@ final class RolloutExecutor {
             return CompletableFuture.completedStage(VmReply.done(step.vm()));
         }
         return limited(() -> waits.observe(step, () -> requests.execute(order)))
-                .thenCompose(outcome -> checked && outcome.isUntouched() ? CompletableFuture.completedStage(outcome.reply()) : waits.await(step, outcome));
+                .thenCompose(outcome -> checked && outcome.isUntouched()
+                        ? CompletableFuture.completedStage(outcome.reply())
+                        : waits.await(step, outcome));
     }
 
     /**

@@ -93,8 +93,7 @@ final class RolloutWaits {
         if (awaited == Condition.COMPLETED) {
             return new JobGate(step.vm(), nowMs())::observe;
         }
-        boolean untouched = step.change().kind() == VmChange.Kind.SAME
-                && outcome.isUntouched();
+        boolean untouched = step.change().kind() == VmChange.Kind.SAME && outcome.isUntouched();
         if (untouched && (awaited != Condition.HEALTHY || outcome.after().isEmpty())) {
             return null;
         }

@@ -514,6 +514,8 @@ final class RolloutTest {
 
         commit(new Promote("d", false, null).plan(now()).change());
         Rollout next = resumed();
-        assertEquals(List.of(false, false, true), next.steps().stream().map(next::wasHealthy).toList());
+        assertEquals(
+                List.of(false, false, true),
+                next.steps().stream().map(next::wasHealthy).toList());
     }
 }

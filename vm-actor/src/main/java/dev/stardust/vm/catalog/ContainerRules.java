@@ -83,7 +83,7 @@ public final class ContainerRules {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot turn " + before.name() + " into a " + (isContainer(after) ? "container" : "VM")
-                            + ": the runtime is fixed at creation. Use another name, or remove it first with 'stardust rm "
+                            + ": the runtime is fixed at creation. Deploy a Compose file with the same --runtime as before, use another name, or remove it first with 'stardust rm "
                             + before.name() + "'");
         }
     }

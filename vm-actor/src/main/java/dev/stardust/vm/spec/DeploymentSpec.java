@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -64,6 +65,15 @@ public record DeploymentSpec(
 
     static DeploymentSpec read(
             FieldReader.Errors errors, Node document, Map<String, Integer> counts, DeployOverrides overrides) {
+        return read(errors, document, counts, overrides, i -> "vms[" + i + "]");
+    }
+
+    private static DeploymentSpec read(
+            FieldReader.Errors errors,
+            Node document,
+            Map<String, Integer> counts,
+            DeployOverrides overrides,
+            IntFunction<String> pathOfEntry) {
         Map<String, Integer> unused = new TreeMap<>(counts);
         FieldReader fields = new FieldReader(errors, "", document);
         String name = fields.requiredText("name", VmFields.NAME, VmFields.NAME_RULE);
@@ -88,7 +98,7 @@ public record DeploymentSpec(
         OrderChecks order = new OrderChecks();
         Map<String, String> pathOfName = new HashMap<>();
         for (int i = 0; i < groups.size() && vms.size() <= MAX_VMS; i++) {
-            String path = "vms[" + i + "]";
+            String path = pathOfEntry.apply(i);
             FieldReader group = new FieldReader(errors, path, groups.get(i));
             List<VmSpec> replicas = VmFields.read(group, file, unused);
             order.add(group, replicas);
@@ -151,9 +161,9 @@ public record DeploymentSpec(
      *
      * @throws SpecException with the positions of the document's nodes
      */
-    public static DeploymentSpec of(Node document) {
+    public static DeploymentSpec of(Node document, IntFunction<String> pathOfEntry) {
         FieldReader.Errors errors = new FieldReader.Errors(document.at().file(), null);
-        DeploymentSpec spec = read(errors, document, Map.of(), DeployOverrides.NONE);
+        DeploymentSpec spec = read(errors, document, Map.of(), DeployOverrides.NONE, pathOfEntry);
         errors.throwIfAny();
         return spec;
     }

@@ -41,7 +41,7 @@ public record Rules(
         @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS,
         @JsonInclude(JsonInclude.Include.NON_NULL) Startup startup,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean freshDisk,
-@JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE = builder().build();
 
@@ -141,7 +141,7 @@ public record Rules(
                 .gc(GcPolicy.read(vm))
                 .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
                 .freshDisk(vm.flag("freshDisk", false) ? true : null)
-.pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
+                .pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
                 .build();
         place.finish();
         return rules;
@@ -171,7 +171,7 @@ public record Rules(
                 .idleTimeoutS(source.apply("idleTimeout").idleTimeoutS)
                 .startup(own.startup)
                 .freshDisk(own.freshDisk)
-.pruneReplicas(own.pruneReplicas)
+                .pruneReplicas(own.pruneReplicas)
                 .build();
     }
 
@@ -205,7 +205,7 @@ public record Rules(
                 .idleTimeoutS(idleTimeoutS)
                 .startup(startup)
                 .freshDisk(freshDisk)
-.pruneReplicas(pruneReplicas);
+                .pruneReplicas(pruneReplicas);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -223,7 +223,7 @@ public record Rules(
         private Integer idleTimeoutS;
         private Startup startup;
         private Boolean freshDisk;
-private Boolean pruneReplicas;
+        private Boolean pruneReplicas;
 
         private Builder() {}
 
@@ -311,7 +311,8 @@ private Boolean pruneReplicas;
                     gc,
                     idleTimeoutS,
                     startup,
-freshDisk, pruneReplicas);
+                    freshDisk,
+                    pruneReplicas);
         }
     }
 }

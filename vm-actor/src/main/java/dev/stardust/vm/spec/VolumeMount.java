@@ -2,10 +2,12 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.manifest.Sha256;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
 /**
@@ -155,7 +157,8 @@ public record VolumeMount(
             return this;
         }
         return new VolumeMount(
-                shortened(vm + "." + name),
+                shortened(vm + "." + name, text -> Blake3.hash(text.getBytes(StandardCharsets.UTF_8))
+                        .hex()),
                 path,
                 false,
                 sizeMib,
@@ -166,10 +169,13 @@ public record VolumeMount(
                 populate);
     }
 
-    /** Returns a name of at most the maximum length. A longer one is cut, and ends with its hash. */
+    /** Returns a name of at most the maximum length. A longer one is cut, and ends with its hash. The CLI's JVM cannot run {@link Blake3}. */
     static String shortened(String name) {
-        String end =
-                "-" + Blake3.hash(name.getBytes(StandardCharsets.UTF_8)).hex().substring(0, SHORT_DIGITS);
+        return shortened(name, Sha256::of);
+    }
+
+    private static String shortened(String name, UnaryOperator<String> hash) {
+        String end = "-" + hash.apply(name).substring(0, SHORT_DIGITS);
         return name.length() <= MAX_NAME ? name : name.substring(0, MAX_NAME - end.length()) + end;
     }
 
@@ -178,13 +184,7 @@ public record VolumeMount(
         String words = path.substring(1).replace('/', '-');
         String plain = words.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9_.-]", "_");
         boolean ambiguous = path.contains("-") || !plain.equals(words);
-        return shortened(vm + "." + plain
-                + (ambiguous
-                        ? "-"
-                                + Blake3.hash(path.getBytes(StandardCharsets.UTF_8))
-                                        .hex()
-                                        .substring(0, SHORT_DIGITS)
-                        : ""));
+        return shortened(vm + "." + plain + (ambiguous ? "-" + Sha256.of(path).substring(0, SHORT_DIGITS) : ""));
     }
 
     VolumeMount named(String other) {
