@@ -153,6 +153,6 @@ class ComposeShopTest {
     }
 
     private static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, LIMIT_MS, condition::getAsBoolean);
+        LocalCluster.await(what, LIMIT_MS, condition);
     }
 }

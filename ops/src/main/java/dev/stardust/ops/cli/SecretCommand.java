@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.nio.charset.Charset;
 import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Secrets.Secret;
@@ -62,7 +63,7 @@ final class SecretCommand {
 
     /** Sets a secret, and prints the progress of the restarts. */
     static Stored set(ApiClient client, String name, byte[] value, boolean directory) {
-        PrintWriter err = new PrintWriter(CliContext.current().err(), true);
+        PrintWriter err = new PrintWriter(CliContext.current().err(), true, Charset.defaultCharset());
         return send(
                 client,
                 name,

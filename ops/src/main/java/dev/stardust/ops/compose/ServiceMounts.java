@@ -108,7 +108,7 @@ final class ServiceMounts {
         volume.put("path", target)
                 .put("readOnly", readOnly ? true : null)
                 .put("durability", readOnly || Definitions.isExternal(definition) ? null : "replicated")
-                .put("populate", copies && !readOnly ? true : null);
+                .put("populate", (copies && !readOnly) ? true : null);
         Translation.extend(volume, definition);
         if (readOnly) {
             List.of("durability", "dedup").forEach(volume.entries::remove);

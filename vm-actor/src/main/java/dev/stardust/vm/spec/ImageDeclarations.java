@@ -15,7 +15,7 @@ public final class ImageDeclarations {
 
     private ImageDeclarations() {}
 
-    /** @param config the field {@code config} of the image's OCI configuration; may be a missing node */
+    /** Applies the field {@code config} of an image's OCI configuration, which may be a missing node. */
     public static VmSpec applied(VmSpec vm, JsonNode config) {
         HealthCheck health = vm.workload().health();
         VmSpec checked = health == null || !health.command().isEmpty()

@@ -23,7 +23,7 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
 
     static final Pattern REFERENCE = Pattern.compile(VERSIONED.pattern() + "|" + NAME.pattern());
 
-    /** @param mode the permissions of a file. Those in a directory are kept */
+    /** Where a value is mounted. The mode and the owner apply to a file; those in a directory are kept. */
     public record GuestFile(String path, int mode, int uid, int gid) {}
 
     /** Parses a match of {@link #REFERENCE}. */
