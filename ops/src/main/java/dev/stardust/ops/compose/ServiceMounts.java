@@ -108,7 +108,7 @@ final class ServiceMounts {
         volume.put("path", target)
                 .put("readOnly", readOnly ? true : null)
                 .put("durability", readOnly || Definitions.isExternal(definition) ? null : "replicated")
-                .put("populate", copies && !readOnly ? true : null);
+                .put("populate", (copies && !readOnly) ? true : null);
         Translation.extend(volume, definition);
         if (readOnly) {
             List.of("durability", "dedup").forEach(volume.entries::remove);
@@ -159,7 +159,8 @@ final class ServiceMounts {
             findings.warn(
                     mount.at,
                     "services." + service + ".volumes",
-                    "each replica gets its own volume " + volume + "-N, so the replicas share no files, and do not see those in " + volume);
+                    "each replica gets its own volume " + volume
+                            + "-N, so the replicas share no files, and do not see those in " + volume);
         }
     }
 

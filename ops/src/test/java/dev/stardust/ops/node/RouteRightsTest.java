@@ -119,12 +119,13 @@ class RouteRightsTest {
             Map<String, Object> fields = new HashMap<>();
             Stream.of(record.getRecordComponents()).forEach(field -> fields.put(field.getName(), sample(field.getGenericType(), name)));
             fields.values().removeIf(Objects::isNull);
+fields.remove("upload");
             return fields;
         }
         if (type instanceof ParameterizedType list && list.getRawType() == List.class) {
             return List.of(sample(list.getActualTypeArguments()[0], name));
         }
-        return type == String.class ? name : type == JsonNode.class ? Map.of() : null;
+        return type == String.class ? name : type == JsonNode.class ? Map.of() : type == Long.class || type == Integer.class ? 1 : null;
     }
 
     /** Returns "yes" if the handler was reached, and "no" if a right was missing. */
