@@ -164,7 +164,11 @@ class ArchitectureTest {
     static final ArchRule SERVICES_TAKE_NO_HTTP_REQUESTS = noClasses()
             .that()
             .resideOutsideOfPackages(
-                    "dev.stardust.ops.api", "dev.stardust.ops.routes", "dev.stardust.ops.node", "dev.stardust.chaos..")
+                    "dev.stardust.ops.api",
+                    "dev.stardust.ops.access",
+                    "dev.stardust.ops.routes",
+                    "dev.stardust.ops.node",
+                    "dev.stardust.chaos..")
             .should()
             .dependOnClassesThat()
             .belongToAnyOf(Call.class, Routes.class);

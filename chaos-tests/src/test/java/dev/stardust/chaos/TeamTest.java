@@ -1,39 +1,40 @@
 package dev.stardust.chaos;
 
-import dev.stardust.chaos.fault.TestCluster;
-import java.net.SocketTimeoutException;
-import java.net.InetAddress;
-import javax.net.ssl.SSLSocket;
-import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.cluster.security.Trust;
-import java.time.Instant;
-import dev.stardust.cluster.security.JoinToken;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.cluster.membership.HostAddress;
-import java.util.List;
-import java.nio.file.Files;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.Map;
-import dev.stardust.ops.demo.GuestLog;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Set;
-import dev.stardust.cluster.security.Authority;
-import dev.stardust.cluster.security.HostKey;
-import java.io.IOException;
-import java.nio.file.Path;
-import dev.stardust.ops.demo.LocalCluster;
-import org.junit.jupiter.api.Timeout;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import org.junit.jupiter.api.Test;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.HostKey;
+import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Clusters;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.SocketTimeoutException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Shares a cluster with a limited token, then loses a host and follows the procedure for that. */
 @Timeout(900)
@@ -59,6 +60,12 @@ class TeamTest {
             String once = admin.out("cluster token").strip();
             join(second, once).ok();
             join(third, once).refused(6, "used up");
+            Clusters.Token replayed =
+                    new Clusters.Token(once, keyOf(second.at().data()).fingerprint());
+            LocalCluster.await(
+                    "the spent token is refused for the key that has used it",
+                    Operator.LIMIT_MS,
+                    () -> isRefused(replayed));
             join(third, admin.out("cluster token --uses 2").strip()).ok();
             cluster.run("web", second.at(), 32, GUEST);
 
@@ -75,7 +82,12 @@ class TeamTest {
             assertEquals("", admin.out("token ls -q"));
             assertShutOut(lost, admin.at());
             assertEquals("running", admin.of("web", "state"));
-            assertEquals(0, GuestLog.read(admin.at().serialLog("web")).last().orElseThrow().errors());
+            assertEquals(
+                    0,
+                    GuestLog.read(admin.at().serialLog("web"))
+                            .last()
+                            .orElseThrow()
+                            .errors());
         }
     }
 
@@ -91,26 +103,42 @@ class TeamTest {
     }
 
     private Cli remote() {
-        return new Cli(Map.of("XDG_CONFIG_HOME", nodes.folder().resolve("config").toString()));
+        return new Cli(
+                Map.of("XDG_CONFIG_HOME", nodes.folder().resolve("config").toString()));
     }
 
     private Cli assertLimitedOperator(Operator node) throws Exception {
-        JsonNode created = admin.type("token create ann --role operator --prefix ann -o json").ok().json();
-        Path token = Files.writeString(nodes.folder().resolve("ann"), "\uFEFF" + created.path("token").asText() + "\r\n");
+        JsonNode created = admin.type("token create ann --role operator --prefix ann -o json")
+                .ok()
+                .json();
+        Path token = Files.writeString(
+                nodes.folder().resolve("ann"), "\uFEFF" + created.path("token").asText() + "\r\n");
         String address = "127.0.0.1:" + node.at().portBase();
         Cli ann = remote();
         ann.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
-        ann.fed(token, "login", address, "--fingerprint", created.path("fingerprint").asText()).ok();
+        ann.fed(
+                        token,
+                        "login",
+                        address,
+                        "--fingerprint",
+                        created.path("fingerprint").asText())
+                .ok();
         assertTrue(ann.run("whoami").ok().out().contains("role:    operator"));
 
         ann.run(("run --name ann-1" + SMALL).split(" ")).ok();
         assertEquals("ann-1\n", ann.run("ps", "-q").ok().out());
         ann.run("clone", "web", "--name", "ann-2").refused(6, "limited to names that start with 'ann'");
-        ann.run("device", "add", "ann-1", "--net", "nat").refused(6);
+        ann.run(("run --name ann-2 --net nat" + SMALL).split(" ")).refused(6, "--allow-nat");
+        admin.out("run --name ann-nat --net nat" + SMALL);
+        ann.run("clone", "ann-nat", "--name", "ann-2").refused(6, "--allow-nat");
+        ann.run("cp", "ann-nat:/etc/passwd", nodes.folder().resolve("passwd").toString())
+                .refused(6, "cannot act inside");
         ann.run("drain", "node-1").refused(6, "needs the role administrator");
-        ann.run("rm", "--force", "ann-1").ok();
+        ann.run("rm", "--force", "ann-1", "ann-nat").ok();
         String audit = admin.out("audit --token ann");
-        assertTrue(audit.matches("(?s).*node-2 +ann +127.0.0.1 +accepted +POST /vms ann-1.*refused +POST /clones.*"), audit);
+        assertTrue(
+                audit.matches("(?s).*node-2 +ann +127.0.0.1 +accepted +POST /vms ann-1.*refused +POST /clones.*"),
+                audit);
         return ann;
     }
 
@@ -136,7 +164,9 @@ class TeamTest {
     private void assertShutOut(Path lost, Member at) throws Exception {
         Authority authority = Authority.parse(Files.readString(lost.resolve("authority.key")));
         HostAddress ports = HostAddress.ofPortBase("127.0.0.1", at.portBase());
-        Set<String> members = Set.of(keyOf(nodes.member("node-1").data()).fingerprint(), keyOf(nodes.member("node-2").data()).fingerprint());
+        Set<String> members = Set.of(
+                keyOf(nodes.member("node-1").data()).fingerprint(),
+                keyOf(nodes.member("node-2").data()).fingerprint());
         Authority current = Authority.parse(Files.readString(at.data().resolve("authority.key")));
         for (int port : List.of(ports.arteryPort(), ports.raftPort())) {
             assertTrue(connects(credentials(current, keyOf(at.data()), members), port), "a member at " + port);
@@ -146,14 +176,34 @@ class TeamTest {
                 Credentials stranger = credentials(signer, key, members);
                 assertFalse(connects(stranger, ports.arteryPort()));
                 assertFalse(connects(stranger, ports.raftPort()));
-                assertThrows(CliException.class, () -> new ApiClient("127.0.0.1:" + at.portBase(), "", stranger.context()).get("/node"));
+                assertThrows(
+                        CliException.class,
+                        () -> new ApiClient("127.0.0.1:" + at.portBase(), "", stranger.context()).get("/node"));
             }
         }
         // The handshake still succeeds, because the old CA has signed the new one.
-        remote().run("ps", "--node", "https://127.0.0.1:" + at.portBase(), "--token-file", lost.resolve("token").toString()).refused(6, "wrong or missing API token");
+        remote().run(
+                        "ps",
+                        "--node",
+                        "https://127.0.0.1:" + at.portBase(),
+                        "--token-file",
+                        lost.resolve("token").toString())
+                .refused(6, "wrong or missing API token");
         String forged = JoinToken.of(authority, Instant.now().plusSeconds(60)).text();
-        assertThrows(CliException.class, () -> new ApiClient("127.0.0.1:" + at.portBase(), "", Trust.of(lost.resolve("authority.pem")))
-                .ask(Clusters.ENROL, new Clusters.Token(forged, HostKey.create().fingerprint())));
+        assertTrue(isRefused(new Clusters.Token(forged, HostKey.create().fingerprint())));
+    }
+
+    private boolean isRefused(Clusters.Token token) {
+        try {
+            new ApiClient(
+                            "127.0.0.1:" + admin.at().portBase(),
+                            "",
+                            Trust.pinned(certificate -> certificate.getBasicConstraints() >= 0))
+                    .ask(Clusters.ENROL, token);
+            return false;
+        } catch (CliException e) {
+            return e.getMessage().contains("used up");
+        }
     }
 
     private static HostKey keyOf(Path data) throws IOException {
@@ -168,7 +218,8 @@ class TeamTest {
 
     /** With TLS 1.3, a client learns of its refusal only when it reads. A server that accepts it sends data, or waits. */
     private static boolean connects(Credentials credentials, int port) {
-        try (SSLSocket socket = (SSLSocket) credentials.context().getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), port)) {
+        try (SSLSocket socket = (SSLSocket)
+                credentials.context().getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), port)) {
             SSLParameters parameters = socket.getSSLParameters();
             parameters.setApplicationProtocols(new String[] {"h2"});
             socket.setSSLParameters(parameters);

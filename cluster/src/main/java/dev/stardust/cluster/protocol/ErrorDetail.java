@@ -52,4 +52,11 @@ public record ErrorDetail(Kind kind, @JsonInclude(JsonInclude.Include.NON_NULL) 
                     .orElse(OTHER);
         }
     }
+
+    /** Returns the exact cause of any failure. */
+    public static Kind kindOf(Throwable thrown) {
+        return Causes.of(thrown) instanceof ClusterException known && known.detail() != null
+                ? known.detail().kind()
+                : Kind.OTHER;
+    }
 }

@@ -1,19 +1,19 @@
 package dev.stardust.cluster.security;
 
-import java.nio.charset.StandardCharsets;
-import java.util.Locale;
-import java.security.cert.CertificateException;
-import javax.net.ssl.X509TrustManager;
-import java.security.PrivateKey;
-import java.security.cert.X509Certificate;
-import java.security.KeyStore;
-import java.util.Optional;
-import javax.net.ssl.SSLEngine;
-import java.security.Principal;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.X509ExtendedKeyManager;
-import javax.net.ssl.ExtendedSSLSession;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.security.KeyStore;
+import java.security.Principal;
+import java.security.PrivateKey;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.util.Locale;
+import java.util.Optional;
+import javax.net.ssl.ExtendedSSLSession;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.X509ExtendedKeyManager;
+import javax.net.ssl.X509TrustManager;
 
 /**
  * The TLS context of a node's HTTP API. A client that asks for a name of the operator's certificate gets that one, and all
@@ -49,14 +49,18 @@ public final class ApiTls extends X509ExtendedKeyManager {
     /** Other nodes connect to the node's own address, and need its host key. */
     @Override
     public String chooseEngineServerAlias(String keyType, Principal[] issuers, SSLEngine engine) {
-        Optional<OwnCertificate.Loaded> asked = ((ExtendedSSLSession) engine.getHandshakeSession()).getRequestedServerNames().stream()
-                .map(name -> new String(name.getEncoded(), StandardCharsets.US_ASCII).toLowerCase(Locale.ROOT))
-                .filter(name -> !name.equalsIgnoreCase(node.address()))
-                .flatMap(name -> own.current().filter(loaded -> loaded.covers(name)).stream())
-                .findFirst();
+        Optional<OwnCertificate.Loaded> asked = ((ExtendedSSLSession) engine.getHandshakeSession())
+                .getRequestedServerNames().stream()
+                        .map(name -> new String(name.getEncoded(), StandardCharsets.US_ASCII).toLowerCase(Locale.ROOT))
+                        .filter(name -> !name.equalsIgnoreCase(node.address()))
+                        .flatMap(name -> own.current().filter(loaded -> loaded.covers(name)).stream())
+                        .findFirst();
         return asked.isEmpty()
                 ? node.chooseEngineServerAlias(keyType, issuers, engine)
-                : asked.filter(loaded -> loaded.entry().getPrivateKey().getAlgorithm().equals(keyType)).map(OwnCertificate.Loaded::alias).orElse(null);
+                : asked.filter(loaded ->
+                                loaded.entry().getPrivateKey().getAlgorithm().equals(keyType))
+                        .map(OwnCertificate.Loaded::alias)
+                        .orElse(null);
     }
 
     private Optional<KeyStore.PrivateKeyEntry> ownEntry(String alias) {
@@ -65,7 +69,9 @@ public final class ApiTls extends X509ExtendedKeyManager {
 
     @Override
     public X509Certificate[] getCertificateChain(String alias) {
-        return ownEntry(alias).map(entry -> (X509Certificate[]) entry.getCertificateChain()).orElseGet(() -> node.getCertificateChain(alias));
+        return ownEntry(alias)
+                .map(entry -> (X509Certificate[]) entry.getCertificateChain())
+                .orElseGet(() -> node.getCertificateChain(alias));
     }
 
     @Override

@@ -130,13 +130,26 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         try {
             KeyPair pair = new KeyPair(next.certificate.getPublicKey(), next.key);
             JcaX509ExtensionUtils identifiers = new JcaX509ExtensionUtils();
-            return pem(CERTIFICATE, encoded(signed(
-                    builder(certificate.getSubjectX500Principal(), next.certificate.getSubjectX500Principal(), pair, now, life)
-                            .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
-                            .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign))
-                            .addExtension(Extension.subjectKeyIdentifier, false, identifiers.createSubjectKeyIdentifier(pair.getPublic()))
-                            .addExtension(Extension.authorityKeyIdentifier, false, identifiers.createAuthorityKeyIdentifier(certificate.getPublicKey())),
-                    key)));
+            return pem(
+                    CERTIFICATE,
+                    encoded(signed(
+                            builder(
+                                            certificate.getSubjectX500Principal(),
+                                            next.certificate.getSubjectX500Principal(),
+                                            pair,
+                                            now,
+                                            life)
+                                    .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
+                                    .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign))
+                                    .addExtension(
+                                            Extension.subjectKeyIdentifier,
+                                            false,
+                                            identifiers.createSubjectKeyIdentifier(pair.getPublic()))
+                                    .addExtension(
+                                            Extension.authorityKeyIdentifier,
+                                            false,
+                                            identifiers.createAuthorityKeyIdentifier(certificate.getPublicKey())),
+                            key)));
         } catch (GeneralSecurityException | IOException | OperatorCreationException e) {
             throw new IllegalStateException("cannot sign the next certificate authority", e);
         }

@@ -1,6 +1,5 @@
 package dev.stardust.cluster.security;
 
-import java.util.Set;
 import java.net.Socket;
 import java.security.KeyStore;
 import java.security.Principal;
@@ -13,6 +12,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -129,8 +129,10 @@ public final class Credentials extends X509ExtendedKeyManager {
 
     private KeyStore.PrivateKeyEntry issue(Instant now) {
         KeyStore.PrivateKeyEntry own = authority.issue(key.pair(), address, now, LIFE);
-        return new KeyStore.PrivateKeyEntry(own.getPrivateKey(),
-                Stream.concat(Stream.of(own.getCertificateChain()), Stream.ofNullable(crossSigned)).toArray(X509Certificate[]::new));
+        return new KeyStore.PrivateKeyEntry(
+                own.getPrivateKey(),
+                Stream.concat(Stream.of(own.getCertificateChain()), Stream.ofNullable(crossSigned))
+                        .toArray(X509Certificate[]::new));
     }
 
     private synchronized Optional<KeyStore.PrivateKeyEntry> entry(String alias) {

@@ -1,8 +1,8 @@
 package dev.stardust.cluster.security;
 
-import java.security.SecureRandom;
-import java.security.NoSuchAlgorithmException;
 import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
 import java.util.HexFormat;
 
 /** Hashes and random secrets, as 64 hex digits. */

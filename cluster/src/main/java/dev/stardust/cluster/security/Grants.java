@@ -1,11 +1,11 @@
 package dev.stardust.cluster.security;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.function.Predicate;
-import java.util.List;
 
 /**
  * The resources of the hosts that an operator's token may use. Internal: not part of the supported API.
@@ -14,7 +14,13 @@ import java.util.List;
  * @param ports host ports, each as {@code PORT} or {@code FIRST-LAST}
  * @param registries image registries, each as {@code HOST} or {@code HOST:PORT}
  */
-public record Grants(List<String> directories, List<String> bridges, List<String> ports, List<String> registries, boolean containers, boolean nat) {
+public record Grants(
+        List<String> directories,
+        List<String> bridges,
+        List<String> ports,
+        List<String> registries,
+        boolean containers,
+        boolean nat) {
     public static final Grants NONE = new Grants(null, null, null, null, false, false);
 
     private static final int MAX_EACH = 32;
@@ -32,12 +38,21 @@ public record Grants(List<String> directories, List<String> bridges, List<String
 
     /** Fails with USAGE if a grant is malformed. */
     public void validate() {
-        require(directories, text -> text.matches("/[^\\p{Cntrl}]{0,255}") && !(text + "/").matches(".*/\\.{0,2}/.*"),
+        require(
+                directories,
+                text -> text.matches("/[^\\p{Cntrl}]{0,255}") && !(text + "/").matches(".*/\\.{0,2}/.*"),
                 "an absolute path without '.', '..' or a slash at its end");
         require(bridges, text -> text.matches("[a-zA-Z][a-zA-Z0-9_-]{0,14}"), "the name of a bridge");
-        require(ports, text -> text.matches("[1-9][0-9]{0,4}(-[1-9][0-9]{0,4})?") && first(text) <= last(text) && last(text) <= 65_535,
+        require(
+                ports,
+                text -> text.matches("[1-9][0-9]{0,4}(-[1-9][0-9]{0,4})?")
+                        && first(text) <= last(text)
+                        && last(text) <= 65_535,
                 "a port or a range like 8000-8099");
-        require(registries, text -> text.matches("[a-z0-9.-]{1,200}(:[0-9]{1,5})?"), "a registry like docker.io or registry.example.org:5000");
+        require(
+                registries,
+                text -> text.matches("[a-z0-9.-]{1,200}(:[0-9]{1,5})?"),
+                "a registry like docker.io or registry.example.org:5000");
     }
 
     private static void require(List<String> values, Predicate<String> isValid, String rule) {
@@ -45,7 +60,8 @@ public record Grants(List<String> directories, List<String> bridges, List<String
             throw new ClusterException(ErrorCode.USAGE, "a token can have at most " + MAX_EACH + " grants of one kind");
         }
         values.stream().filter(isValid.negate()).findFirst().ifPresent(wrong -> {
-            throw new ClusterException(ErrorCode.USAGE, "cannot grant '" + wrong.replaceAll("\\p{Cntrl}", "?") + "': expected " + rule);
+            throw new ClusterException(
+                    ErrorCode.USAGE, "cannot grant '" + wrong.replaceAll("\\p{Cntrl}", "?") + "': expected " + rule);
         });
     }
 

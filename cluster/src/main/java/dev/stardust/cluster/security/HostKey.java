@@ -1,11 +1,11 @@
 package dev.stardust.cluster.security;
 
-import java.security.GeneralSecurityException;
 import java.io.IOException;
-import java.security.KeyPair;
+import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
-import java.security.spec.X509EncodedKeySpec;
+import java.security.KeyPair;
 import java.security.spec.PKCS8EncodedKeySpec;
+import java.security.spec.X509EncodedKeySpec;
 
 /** The key pair that identifies one host to the others. Internal: not part of the supported API. */
 public record HostKey(KeyPair pair) {
@@ -33,7 +33,8 @@ public record HostKey(KeyPair pair) {
 
     /** Returns both keys as PEM. */
     public String secretText() {
-        return Authority.pem(PUBLIC, pair.getPublic().getEncoded()) + Authority.pem(Authority.KEY, pair.getPrivate().getEncoded());
+        return Authority.pem(PUBLIC, pair.getPublic().getEncoded())
+                + Authority.pem(Authority.KEY, pair.getPrivate().getEncoded());
     }
 
     public String fingerprint() {

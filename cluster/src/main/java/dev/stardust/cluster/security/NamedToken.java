@@ -1,8 +1,8 @@
 package dev.stardust.cluster.security;
 
 import java.nio.charset.StandardCharsets;
-import java.util.regex.Matcher;
 import java.util.Optional;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**

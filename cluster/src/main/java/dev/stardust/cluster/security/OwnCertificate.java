@@ -1,30 +1,30 @@
 package dev.stardust.cluster.security;
 
-import java.security.KeyFactory;
-import java.security.spec.PKCS8EncodedKeySpec;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.NoSuchFileException;
-import java.util.UUID;
-import java.util.Locale;
-import java.util.Collection;
-import java.util.stream.Stream;
-import java.nio.file.Files;
-import java.security.cert.X509Certificate;
-import java.security.GeneralSecurityException;
-import java.security.PrivateKey;
 import java.io.IOException;
-import java.util.Optional;
-import java.security.KeyStore;
-import java.util.List;
+import java.io.StringReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.bouncycastle.openssl.PEMParser;
-import org.bouncycastle.openssl.PEMKeyPair;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.Signature;
+import java.security.cert.X509Certificate;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
 import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
 import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
-import java.security.Signature;
-import java.io.StringReader;
+import org.bouncycastle.openssl.PEMKeyPair;
+import org.bouncycastle.openssl.PEMParser;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A certificate for the HTTP API that the operator provides as two PEM files. They are read again when they change.
@@ -53,7 +53,8 @@ public final class OwnCertificate {
 
     /** Returns empty without the files. If they are unusable, the earlier version stays, because a renewal writes one after the other. */
     synchronized Optional<Loaded> current() {
-        List<Long> times = List.of(certificate.toFile().lastModified(), key.toFile().lastModified());
+        List<Long> times =
+                List.of(certificate.toFile().lastModified(), key.toFile().lastModified());
         if (!times.equals(seen)) {
             seen = times;
             try {
@@ -85,10 +86,16 @@ public final class OwnCertificate {
             if (names.isEmpty()) {
                 throw new IOException("the certificate has no DNS name as a subject alternative name");
             }
-            return new Loaded(UUID.randomUUID().toString(), new KeyStore.PrivateKeyEntry(secret, chain.toArray(X509Certificate[]::new)), names);
+            return new Loaded(
+                    UUID.randomUUID().toString(),
+                    new KeyStore.PrivateKeyEntry(secret, chain.toArray(X509Certificate[]::new)),
+                    names);
         } catch (GeneralSecurityException | IOException | IllegalArgumentException | IllegalStateException e) {
-            throw new IOException("cannot use " + certificate + " and " + key + " for the API: "
-                    + (e instanceof NoSuchFileException ? "there is no file " : "") + e.getMessage() + ". Correct or remove these files", e);
+            throw new IOException(
+                    "cannot use " + certificate + " and " + key + " for the API: "
+                            + (e instanceof NoSuchFileException ? "there is no file " : "") + e.getMessage()
+                            + ". Correct or remove these files",
+                    e);
         }
     }
 
@@ -96,17 +103,22 @@ public final class OwnCertificate {
         String text = Files.readString(key, StandardCharsets.ISO_8859_1);
         try (PEMParser blocks = new PEMParser(new StringReader(text.substring(Math.max(0, text.indexOf("-----")))))) {
             for (Object block = blocks.readObject(); block != null; block = blocks.readObject()) {
-                if ((block instanceof PEMKeyPair pair ? pair.getPrivateKeyInfo() : block) instanceof PrivateKeyInfo info) {
-                    boolean curve = info.getPrivateKeyAlgorithm().getAlgorithm().equals(X9ObjectIdentifiers.id_ecPublicKey);
-                    return KeyFactory.getInstance(curve ? "EC" : "RSA").generatePrivate(new PKCS8EncodedKeySpec(info.getEncoded()));
+                if ((block instanceof PEMKeyPair pair ? pair.getPrivateKeyInfo() : block)
+                        instanceof PrivateKeyInfo info) {
+                    boolean curve =
+                            info.getPrivateKeyAlgorithm().getAlgorithm().equals(X9ObjectIdentifiers.id_ecPublicKey);
+                    return KeyFactory.getInstance(curve ? "EC" : "RSA")
+                            .generatePrivate(new PKCS8EncodedKeySpec(info.getEncoded()));
                 }
             }
         }
         throw new IOException("the key file has no RSA or EC key in PEM form without a password");
     }
 
-    private static void requirePair(PrivateKey secret, X509Certificate leaf) throws GeneralSecurityException, IOException {
-        Signature signature = Signature.getInstance(secret.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "SHA256withRSA");
+    private static void requirePair(PrivateKey secret, X509Certificate leaf)
+            throws GeneralSecurityException, IOException {
+        Signature signature =
+                Signature.getInstance(secret.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "SHA256withRSA");
         signature.initSign(secret);
         byte[] signed = signature.sign();
         signature.initVerify(leaf.getPublicKey());

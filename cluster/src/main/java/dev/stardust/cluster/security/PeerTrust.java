@@ -1,17 +1,17 @@
 package dev.stardust.cluster.security;
 
-import javax.net.ssl.SSLException;
-import java.util.List;
+import java.net.Socket;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
-import java.util.Set;
-import javax.net.ssl.SSLEngine;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.WeakHashMap;
-import javax.net.ssl.X509ExtendedTrustManager;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
-import java.net.Socket;
+import javax.net.ssl.X509ExtendedTrustManager;
 
 /**
  * Decides whether a certificate belongs to another node. At first the cluster's CA decides. Once there is a list of admitted
@@ -38,7 +38,10 @@ final class PeerTrust extends X509ExtendedTrustManager {
         List<SSLEngine> shutOut;
         synchronized (connections) {
             admitted = Set.copyOf(keys);
-            shutOut = connections.entrySet().stream().filter(peer -> !keys.contains(peer.getValue())).map(Map.Entry::getKey).toList();
+            shutOut = connections.entrySet().stream()
+                    .filter(peer -> !keys.contains(peer.getValue()))
+                    .map(Map.Entry::getKey)
+                    .toList();
             shutOut.forEach(connections::remove);
         }
         shutOut.forEach(PeerTrust::close);
@@ -53,7 +56,8 @@ final class PeerTrust extends X509ExtendedTrustManager {
         }
     }
 
-    private void check(X509Certificate[] chain, SSLEngine engine, SSLSession handshake, Check check) throws CertificateException {
+    private void check(X509Certificate[] chain, SSLEngine engine, SSLSession handshake, Check check)
+            throws CertificateException {
         String key = Trust.fingerprint(chain[0].getPublicKey());
         if (admitted == null) {
             check.by(authority);

@@ -1,8 +1,8 @@
 package dev.stardust.cluster.security;
 
 import java.util.Locale;
-import java.util.stream.Stream;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** What an API token may do. Each role includes the earlier ones. Internal: not part of the supported API. */
 public enum Role {

@@ -1,6 +1,5 @@
 package dev.stardust.cluster.security;
 
-import java.security.PublicKey;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -8,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
+import java.security.PublicKey;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
@@ -123,8 +123,9 @@ public final class Trust {
                 in(Stream.of(chain)
                                 .filter(isAuthority)
                                 .findFirst()
-                                .orElseThrow(() -> new CertificateException(
-                                        "the node belongs to a different cluster than expected, or its CA was rotated")))
+                                .orElseThrow(
+                                        () -> new CertificateException(
+                                                "the node belongs to a different cluster than expected, or its CA was rotated")))
                         .checkServerTrusted(chain, type);
             }
 

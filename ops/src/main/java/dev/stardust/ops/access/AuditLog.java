@@ -1,33 +1,33 @@
 package dev.stardust.ops.access;
 
-import java.time.DateTimeException;
 import com.fasterxml.jackson.core.JsonProcessingException;
-import java.nio.charset.StandardCharsets;
-import java.io.InputStreamReader;
-import java.io.BufferedReader;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.stream.Stream;
-import java.io.RandomAccessFile;
-import java.nio.file.StandardOpenOption;
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Tokens.AuditRecord;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Clock;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.time.temporal.ChronoUnit;
-import java.util.Optional;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
-import java.io.IOException;
-import java.time.Instant;
+import java.util.Optional;
 import java.util.function.IntSupplier;
-import java.nio.file.Path;
-import dev.stardust.ops.resource.Tokens.AuditRecord;
-import dev.stardust.ops.resource.Api;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.time.LocalDate;
-import java.time.Clock;
 
 /** A host's audit log: one file of JSON lines for each day in UTC. Methods block briefly. Thread-safe. */
 public final class AuditLog {
@@ -64,8 +64,11 @@ public final class AuditLog {
             }
             if (!record.result().equals("refused") || file.toFile().length() < REFUSALS_UP_TO_BYTES) {
                 // The first newline ends a line that a crash has cut off.
-                Files.writeString(file, (endsWithNewline(file) ? "" : "\n") + Api.JSON.writeValueAsString(record) + "\n",
-                        StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+                Files.writeString(
+                        file,
+                        (endsWithNewline(file) ? "" : "\n") + Api.JSON.writeValueAsString(record) + "\n",
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.APPEND);
             }
         } catch (IOException e) {
             expiredOn = null;
@@ -118,9 +121,12 @@ public final class AuditLog {
                 break;
             }
             Deque<AuditRecord> latest = new ArrayDeque<>();
-            try (BufferedReader lines = new BufferedReader(new InputStreamReader(Files.newInputStream(directory.resolve(day + SUFFIX)), StandardCharsets.UTF_8))) {
+            try (BufferedReader lines = new BufferedReader(new InputStreamReader(
+                    Files.newInputStream(directory.resolve(day + SUFFIX)), StandardCharsets.UTF_8))) {
                 for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                    parse(line, since, until).filter(record -> token == null || token.equals(record.token())).ifPresent(latest::add);
+                    parse(line, since, until)
+                            .filter(record -> token == null || token.equals(record.token()))
+                            .ifPresent(latest::add);
                     if (latest.size() > limit - found.size()) {
                         latest.remove();
                     }
@@ -134,10 +140,11 @@ public final class AuditLog {
     /** Returns empty for a record outside the period, and for a damaged line. */
     private static Optional<AuditRecord> parse(String line, Instant since, Instant until) {
         try {
-            return Optional.ofNullable(Api.JSON.readValue(line, AuditRecord.class)).filter(record -> {
-                Instant time = Instant.parse(String.valueOf(record.time()));
-                return !time.isBefore(since) && time.isBefore(until);
-            });
+            return Optional.ofNullable(Api.JSON.readValue(line, AuditRecord.class))
+                    .filter(record -> {
+                        Instant time = Instant.parse(String.valueOf(record.time()));
+                        return !time.isBefore(since) && time.isBefore(until);
+                    });
         } catch (JsonProcessingException | DateTimeException e) {
             return Optional.empty();
         }

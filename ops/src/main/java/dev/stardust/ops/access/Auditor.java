@@ -1,28 +1,34 @@
 package dev.stardust.ops.access;
 
-import java.util.stream.Stream;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.api.AccessControl.Origin;
 import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Guests;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Secrets;
+import dev.stardust.ops.resource.Tokens;
+import dev.stardust.ops.resource.Uploads;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
-import dev.stardust.ops.resource.Operation;
-import dev.stardust.ops.api.AccessControl.Origin;
-import dev.stardust.ops.api.Call;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.ops.resource.Guests;
-import dev.stardust.ops.resource.Bundles;
-import dev.stardust.ops.resource.Uploads;
-import dev.stardust.ops.resource.Clusters;
-import dev.stardust.ops.resource.Secrets;
-import dev.stardust.ops.resource.Deployments;
-import dev.stardust.ops.resource.Tokens;
+import java.util.stream.Stream;
 
 /** Decides which requests go into the audit log, and describes them. Bodies and queries are left out, because they may hold secrets. Thread-safe. */
 final class Auditor {
     /** The operations that get no event, but that open a console, change a secret or hand out state or credentials. */
     private static final Set<Operation<?, ?>> SENSITIVE = Set.of(
-            Guests.CONSOLE, Bundles.CHUNKS, Uploads.GET, Clusters.BACKUP, Clusters.METRICS_TOKEN, Clusters.ENROL, Secrets.STAGE, Deployments.KEEP_PLAN);
+            Guests.CONSOLE,
+            Bundles.CHUNKS,
+            Uploads.GET,
+            Clusters.BACKUP,
+            Clusters.METRICS_TOKEN,
+            Secrets.STAGE,
+            Deployments.KEEP_PLAN);
 
     private static final long REPEAT_MS = 60_000;
     private static final int MAX_REMEMBERED = 1_000;
@@ -41,11 +47,16 @@ final class Auditor {
 
     /** Records a request before it runs, and returns whether its failure belongs in the log too. */
     boolean accepted(Operation<?, ?> operation, Call<?> call, Origin origin) {
-        boolean records = operation.audited() || operation.equals(Clusters.ENROL) || (SENSITIVE.contains(operation) && isNew(origin, origin.line()));
+        boolean records = operation.audited() || (SENSITIVE.contains(operation) && isNew(origin, origin.line()));
         if (records) {
             add(origin, nameIn(call), "accepted", null);
         }
         return records;
+    }
+
+    /** Anybody can attempt an enrolment, so it is recorded only when it has succeeded. */
+    void enrolled(Origin origin) {
+        add(origin, null, "accepted", null);
     }
 
     void failed(Call<?> call, Origin origin, String why) {
@@ -60,7 +71,8 @@ final class Auditor {
     }
 
     private synchronized boolean isNew(Origin origin, String what) {
-        String key = (origin.caller() == null ? "" : origin.caller().id()) + " " + origin.from() + " " + shortened(what);
+        String key =
+                (origin.caller() == null ? "" : origin.caller().id()) + " " + origin.from() + " " + shortened(what);
         long nowMs = log.now().toEpochMilli();
         if (Math.abs(nowMs - recorded.getOrDefault(key, 0L)) < REPEAT_MS) {
             return false;
@@ -77,16 +89,30 @@ final class Auditor {
         if (call.body() instanceof String) {
             return call.word("name", call.word(ApiServer.FILE_NAME, null));
         }
-        if (call.body() instanceof Secrets.Value || !(call.body() instanceof Record || call.body() instanceof JsonNode)) {
+        if (call.body() instanceof Secrets.Value
+                || !(call.body() instanceof Record || call.body() instanceof JsonNode)) {
             return null;
         }
         JsonNode body = Api.JSON.valueToTree(call.body());
-        return Stream.of("/name", "/of", "/vm/name").map(body::at).filter(JsonNode::isTextual).map(JsonNode::asText).findFirst().orElse(null);
+        return Stream.of("/name", "/of", "/vm/name")
+                .map(body::at)
+                .filter(JsonNode::isTextual)
+                .map(JsonNode::asText)
+                .findFirst()
+                .orElse(null);
     }
 
     private void add(Origin origin, String name, String result, String message) {
-        log.add(new Tokens.AuditRecord(log.now().toString(), host, origin.caller() == null ? null : origin.caller().token(),
-                origin.from(), origin.user(), shortened(origin.line()), shortened(name), result, shortened(message)));
+        log.add(new Tokens.AuditRecord(
+                log.now().toString(),
+                host,
+                origin.caller() == null ? null : origin.caller().token(),
+                origin.from(),
+                origin.user(),
+                shortened(origin.line()),
+                shortened(name),
+                result,
+                shortened(message)));
     }
 
     private static String shortened(String text) {

@@ -1,25 +1,26 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.cluster.protocol.ErrorDetail;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.concurrent.CompletionStage;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
-import dev.stardust.ops.api.Caller;
-import java.security.cert.X509Certificate;
-import java.util.function.Function;
-import java.util.Optional;
-import java.util.function.Supplier;
 import dev.stardust.ops.api.AccessControl;
-import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.api.Call;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.security.cert.X509Certificate;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** The access control of a node, from the tokens and host keys in its cluster's state. */
 public final class ClusterAccess implements AccessControl {
@@ -29,7 +30,11 @@ public final class ClusterAccess implements AccessControl {
     private final Auditor auditor;
 
     /** @param hosts implements {@link #callerOf(X509Certificate)} */
-    public ClusterAccess(Settings settings, Supplier<Optional<Member>> node, Function<X509Certificate, Optional<Caller>> hosts, AuditLog log) {
+    public ClusterAccess(
+            Settings settings,
+            Supplier<Optional<Member>> node,
+            Function<X509Certificate, Optional<Caller>> hosts,
+            AuditLog log) {
         this.node = node;
         this.hosts = hosts;
         rights = new RequestRights(settings.registries());
@@ -38,8 +43,11 @@ public final class ClusterAccess implements AccessControl {
 
     /** A node without a majority would not learn of a revocation. */
     private Picture picture() {
-        return node.get().filter(member -> !member.isCutOff()).map(member -> member.catalog().now())
-                .orElseThrow(() -> ClusterException.detailed(ErrorCode.REFUSED,
+        return node.get()
+                .filter(member -> !member.isCutOff())
+                .map(member -> member.catalog().now())
+                .orElseThrow(() -> ClusterException.detailed(
+                        ErrorCode.REFUSED,
                         "this node cannot check a named token, because it does not reach a majority of its cluster: use another node, or the root token",
                         ErrorDetail.Kind.NO_MAJORITY.detail()));
     }
@@ -47,7 +55,8 @@ public final class ClusterAccess implements AccessControl {
     @Override
     public Optional<Caller> callerOf(NamedToken token) {
         // Comparing hashes in variable time reveals nothing about the token.
-        return picture().find(Kind.TOKENS, token.name())
+        return picture()
+                .find(Kind.TOKENS, token.name())
                 .filter(entry -> entry.hash().equals(token.hash()) && !entry.hasExpired(System.currentTimeMillis()))
                 .map(entry -> new Caller(token.name(), entry.hash(), entry.role(), entry.prefix(), entry.grants()));
     }
@@ -58,7 +67,8 @@ public final class ClusterAccess implements AccessControl {
     }
 
     @Override
-    public <Q, A> CompletionStage<A> run(Operation<Q, A> operation, Call<Q> call, Origin origin, Function<Call<Q>, CompletionStage<A>> work) {
+    public <Q, A> CompletionStage<A> run(
+            Operation<Q, A> operation, Call<Q> call, Origin origin, Function<Call<Q>, CompletionStage<A>> work) {
         Caller caller = call.caller();
         Call<Q> admitted;
         try {
@@ -70,11 +80,13 @@ public final class ClusterAccess implements AccessControl {
         boolean recorded = auditor.accepted(operation, call, origin);
         return work.apply(admitted).whenComplete((response, failure) -> {
             if (failure == null) {
-                if (operation.equals(Uploads.BEGIN) && !caller.isAdministrator()) {
+                if (operation.equals(Clusters.ENROL)) {
+                    auditor.enrolled(origin);
+                } else if (operation.equals(Uploads.BEGIN) && !caller.isAdministrator()) {
                     rights.uploads.add(caller, (Uploads.State) response);
                 }
-            } else if (Causes.of(failure) instanceof ClusterException e && ErrorDetail.Kind.FORBIDDEN.detail().equals(e.detail())) {
-                auditor.refused(origin, e.getMessage());
+            } else if (ErrorDetail.kindOf(failure) == ErrorDetail.Kind.FORBIDDEN || operation.equals(Clusters.ENROL)) {
+                auditor.refused(origin, Causes.text(failure));
             } else if (recorded) {
                 auditor.failed(call, origin, Causes.text(failure));
             }

@@ -1,8 +1,8 @@
 package dev.stardust.ops.access;
 
-import java.util.LinkedHashMap;
-import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.resource.Uploads;
+import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
@@ -19,7 +19,12 @@ final class OwnUploads {
 
     /** Returns a request that the node cannot serve from its own disk, and that resumes no upload of another token. */
     static Uploads.File confined(Caller caller, Uploads.File file) {
-        return new Uploads.File(file.file(), null, caller.id() + "\0" + file.path() + "\0" + file.mark(), file.image(), file.dataBytes());
+        return new Uploads.File(
+                file.file(),
+                null,
+                caller.id() + "\0" + file.path() + "\0" + file.mark(),
+                file.image(),
+                file.dataBytes());
     }
 
     synchronized void add(Caller caller, Uploads.State upload) {
@@ -31,7 +36,8 @@ final class OwnUploads {
     }
 
     synchronized void requireId(Caller caller, String upload) {
-        if (upload != null && (!byId.containsKey(upload) || !byId.get(upload).token().equals(caller.id()))) {
+        if (upload != null
+                && (!byId.containsKey(upload) || !byId.get(upload).token().equals(caller.id()))) {
             throw caller.forbidden("has not begun this upload since the node started: repeat the command");
         }
     }

@@ -1,33 +1,36 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.vm.catalog.ImageEntry;
-import java.util.stream.Stream;
-import java.util.List;
-import dev.stardust.vm.catalog.SecretReferences;
-import dev.stardust.ops.api.Caller;
-import dev.stardust.ops.api.Call;
-import dev.stardust.chunk.oci.Registries;
-import java.util.Set;
-import java.util.Map;
-import dev.stardust.ops.resource.Operation;
 import dev.stardust.chunk.oci.Reference;
+import dev.stardust.chunk.oci.Registries;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Guests;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Resizes;
+import dev.stardust.ops.resource.Secrets;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Tokens;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.ops.resource.Tokens;
-import dev.stardust.ops.resource.Nodes;
-import dev.stardust.ops.resource.Usage;
-import dev.stardust.ops.resource.Upkeep;
-import dev.stardust.ops.resource.Images;
-import dev.stardust.ops.resource.Deployments;
-import dev.stardust.ops.resource.Vms;
-import dev.stardust.ops.resource.Snapshots;
-import dev.stardust.ops.resource.Volumes;
-import dev.stardust.ops.resource.Bundles;
-import dev.stardust.ops.resource.Uploads;
-import dev.stardust.ops.resource.Guests;
-import dev.stardust.ops.resource.Secrets;
-import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.catalog.SecretReferences;
+import dev.stardust.vm.spec.PersistentMemory;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Checks what a request names against the rights of a token that has the operation's role. The settings of the VMs that it
@@ -36,18 +39,69 @@ import dev.stardust.ops.resource.Named;
 final class RequestRights {
     /** The path parameters whose values must have a limited token's prefix, with their words for users. */
     private static final Map<String, String> OWNED = Map.of(
-            "vm", "VM", "deployment", "deployment", "volume", "volume", "secret", "secret", "network", "network", "base", "base");
+            "vm",
+            "VM",
+            "deployment",
+            "deployment",
+            "volume",
+            "volume",
+            "secret",
+            "secret",
+            "network",
+            "network",
+            "base",
+            "base");
 
     /** The operations that a limited token may use although their paths name nothing of its own. */
     private static final Set<Operation<?, ?>> OPEN_TO_LIMITED = Set.of(
-            Api.JOB, Api.JOBS, Api.DESCRIPTION, Tokens.SELF, Nodes.SELF, Nodes.MEMORY, Nodes.CLUSTER, Nodes.HOSTS, Usage.GET, Upkeep.SETTINGS,
-            Images.LIST, Images.INSPECT, Images.SEEK, Images.KERNELS, Images.TAG, Images.IMPORT, Images.PULL, Images.PUSH, Images.REMOVE, Images.SAVE_BASE,
-            Deployments.VALIDATE, Deployments.PLAN, Deployments.KEEP_PLAN, Deployments.DEPLOY, Deployments.APPLY, Vms.RUN, Snapshots.CLONE, Volumes.CREATE,
-            Bundles.OFFER, Bundles.CHECK, Bundles.RUN, Bundles.IMPORT, Uploads.BEGIN, Uploads.PUT, Uploads.END, Uploads.REMOVE);
+            Api.JOB,
+            Api.JOBS,
+            Api.DESCRIPTION,
+            Tokens.SELF,
+            Nodes.SELF,
+            Nodes.MEMORY,
+            Nodes.CLUSTER,
+            Nodes.HOSTS,
+            Usage.GET,
+            Upkeep.SETTINGS,
+            Images.LIST,
+            Images.INSPECT,
+            Images.SEEK,
+            Images.KERNELS,
+            Images.TAG,
+            Images.IMPORT,
+            Images.PULL,
+            Images.PUSH,
+            Images.REMOVE,
+            Images.SAVE_BASE,
+            Deployments.VALIDATE,
+            Deployments.PLAN,
+            Deployments.KEEP_PLAN,
+            Deployments.DEPLOY,
+            Deployments.APPLY,
+            Vms.RUN,
+            Snapshots.CLONE,
+            Volumes.CREATE,
+            Bundles.OFFER,
+            Bundles.CHECK,
+            Bundles.RUN,
+            Bundles.IMPORT,
+            Uploads.BEGIN,
+            Uploads.PUT,
+            Uploads.END,
+            Uploads.REMOVE);
 
     /** The operations that run code in a guest, or change its files. */
     private static final Set<Operation<?, ?>> CONTROLLING = Set.of(
-            Guests.CONSOLE, Guests.BEGIN, Guests.INPUT, Guests.OUTPUT, Guests.COPY, Guests.STEP);
+            Guests.CONSOLE,
+            Guests.BEGIN,
+            Guests.INPUT,
+            Guests.OUTPUT,
+            Guests.COPY,
+            Guests.STEP,
+            Resizes.ADD_DEVICE,
+            Resizes.REMOVE_DEVICE,
+            Images.SET_KERNEL);
 
     final OwnUploads uploads = new OwnUploads();
 
@@ -60,15 +114,33 @@ final class RequestRights {
     /** Returns the request as the node may execute it, or fails. */
     <Q> Call<Q> admitted(Operation<Q, ?> operation, Call<Q> call, Picture picture) {
         Caller caller = call.caller();
-        if (caller.isLimited() && !namesOwnObject(operation, call, picture) && !OPEN_TO_LIMITED.contains(operation) && !Visibility.isFiltered(operation)) {
-            throw caller.forbidden("is limited to names that start with '" + caller.prefix() + "', but " + operation.method() + " " + operation.path() + " concerns the whole cluster");
+        if (caller.isLimited()
+                && !namesOwnObject(operation, call, picture)
+                && !OPEN_TO_LIMITED.contains(operation)
+                && !Visibility.isFiltered(operation)) {
+            throw caller.forbidden("is limited to names that start with '" + caller.prefix() + "', but "
+                    + operation.method() + " " + operation.path() + " concerns the whole cluster");
+        }
+        if (operation.equals(Images.SET_KERNEL)
+                && picture.find(Kind.VMS, call.word("vm"))
+                        .map(vm -> vm.spec().extras().persistentMemory())
+                        .filter(PersistentMemory::secureBoot)
+                        .isPresent()) {
+            throw caller.forbidden("cannot change the kernel of a VM with Secure Boot: ask an administrator");
         }
         if (CONTROLLING.contains(operation)) {
             picture.find(Kind.VMS, call.word("vm")).ifPresent(vm -> SpecRights.requireControl(caller, vm.spec()));
         } else if (operation.equals(Secrets.SET)) {
             picture.vms().values().stream()
-                    .filter(vm -> SecretReferences.usesOf(vm.spec()).stream().anyMatch(use -> use.secret().equals(call.word("secret"))))
+                    .filter(vm -> SecretReferences.usesOf(vm.spec()).stream()
+                            .anyMatch(use -> use.secret().equals(call.word("secret"))))
                     .forEach(vm -> SpecRights.requireControl(caller, vm.spec()));
+        } else if (operation.equals(Deployments.PROMOTE) || operation.equals(Deployments.ROLL_BACK)) {
+            // A held update has been resolved already.
+            picture.namesUnder(Kind.ROLLOUT_STEPS, call.word("deployment") + "/").stream()
+                    .map(step -> picture.all(Kind.ROLLOUT_STEPS).get(step).other())
+                    .filter(Objects::nonNull)
+                    .forEach(vm -> SpecRights.require(caller, vm.spec()));
         } else if (operation.equals(Images.REMOVE) || operation.equals(Images.PUSH)) {
             caller.requireCovered("image", call.word("image"));
         }
@@ -86,7 +158,9 @@ final class RequestRights {
             SpecRights.requireSource(call.caller(), picture, call.word("snapshot"));
             return true;
         }
-        List<String> named = OWNED.keySet().stream().filter(key -> operation.path().contains("{" + key + "}")).toList();
+        List<String> named = OWNED.keySet().stream()
+                .filter(key -> operation.path().contains("{" + key + "}"))
+                .toList();
         named.forEach(key -> call.caller().requireCovered(OWNED.get(key), call.word(key)));
         return !named.isEmpty();
     }
@@ -115,11 +189,14 @@ final class RequestRights {
             caller.requireCovered("volume name", volume.name());
         } else if (body instanceof Volumes.Copies copies) {
             copies.names().forEach(name -> caller.requireCovered("volume name", name));
-        } else if (body instanceof Volumes.GoBack reset && reset.to() != null && reset.to().contains("@")) {
+        } else if (body instanceof Volumes.GoBack reset
+                && reset.to() != null
+                && reset.to().contains("@")) {
             caller.requireCovered("volume", reset.to());
         } else if (body instanceof Bundles.Import bundle) {
             if (bundle.name() == null && caller.isLimited()) {
-                throw caller.forbidden("must name the snapshot: add --name with a name that starts with '" + caller.prefix() + "'");
+                throw caller.forbidden(
+                        "must name the snapshot: add --name with a name that starts with '" + caller.prefix() + "'");
             }
             caller.requireCovered("snapshot name", bundle.name());
         }
@@ -141,23 +218,22 @@ final class RequestRights {
         } else if (body instanceof Secrets.Value secret) {
             uploads.requireId(caller, secret.upload());
         } else if (body instanceof Images.Push push) {
-            String origin = picture.find(Kind.IMAGES, call.word("image")).map(ImageEntry::reference).orElse(call.word("image"));
+            String origin = picture.find(Kind.IMAGES, call.word("image"))
+                    .map(ImageEntry::reference)
+                    .orElse(call.word("image"));
             requireRegistry(caller, registries.reference(push.target() == null ? origin : push.target()));
         } else if (body instanceof Images.Pull pull) {
             Reference reference = registries.reference(pull.reference());
             requireRegistry(caller, reference);
-            String name = pull.name() == null ? reference.imageName() : pull.name();
-            // Anybody may add an image of a granted registry under its usual name, but not replace or reconfigure it.
-            if (!name.equals(reference.imageName()) || pull.boot() != null || picture.find(Kind.IMAGES, name).isPresent()) {
-                caller.requireCovered("image name", name);
-            }
+            caller.requireCovered("image name", pull.name() == null ? reference.imageName() : pull.name());
         }
     }
 
     private static void requireRegistry(Caller caller, Reference reference) {
         if (!caller.grants().registries().contains(reference.registry())) {
-            throw caller.forbidden("cannot use the registry " + reference.registry() + ". Ask an administrator for a token with --allow-registry "
-                    + reference.registry() + ", or add the image with 'stardust load'");
+            throw caller.forbidden("cannot use the registry " + reference.registry()
+                    + ". Ask an administrator for a token with --allow-registry " + reference.registry()
+                    + ", or add the image with 'stardust load'");
         }
     }
 
@@ -167,7 +243,8 @@ final class RequestRights {
             return new Bundles.Run(run.path(), run.root(), run.key(), true, run.secrets(), run.vm());
         }
         if (body instanceof Bundles.Import bundle) {
-            return new Bundles.Import(bundle.path(), bundle.root(), bundle.key(), true, bundle.secrets(), bundle.name());
+            return new Bundles.Import(
+                    bundle.path(), bundle.root(), bundle.key(), true, bundle.secrets(), bundle.name());
         }
         return body instanceof Uploads.File file ? OwnUploads.confined(caller, file) : body;
     }

@@ -1,24 +1,24 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.vm.spec.FolderMount;
-import dev.stardust.vm.spec.StoredBootFile;
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.network.PublishedPort;
-import java.util.ArrayList;
 import dev.stardust.cluster.security.Grants;
-import dev.stardust.vm.spec.SecretUse;
-import dev.stardust.vm.catalog.SecretReferences;
-import dev.stardust.vm.spec.VolumeMount;
-import java.util.List;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
-import java.util.Set;
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SecretReferences;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.SecretUse;
+import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Checks the resolved settings of a VM against the rights of a token. Has no side effects. */
 public final class SpecRights {
@@ -33,7 +33,10 @@ public final class SpecRights {
     /** Fails unless the caller may give the VM what the change adds. */
     public static void requireChange(Caller caller, ResolvedSpec before, ResolvedSpec after) {
         Set<String> had = missing(caller, before).collect(Collectors.toSet());
-        refuse(caller, "cannot change VM " + after.name(), missing(caller, after).filter(Predicate.not(had::contains)));
+        refuse(
+                caller,
+                "cannot change VM " + after.name(),
+                missing(caller, after).filter(Predicate.not(had::contains)));
     }
 
     /** Whoever controls a guest has its access to the host. */
@@ -43,7 +46,10 @@ public final class SpecRights {
 
     /** Fails unless the caller may use this snapshot, base or VM as a source. A snapshot also belongs to the owner of its VM. */
     public static void requireSource(Caller caller, Picture picture, String name) {
-        if (name != null && picture.find(Kind.SNAPSHOTS, name).filter(snapshot -> caller.covers(snapshot.spec().name())).isEmpty()) {
+        if (name != null
+                && picture.find(Kind.SNAPSHOTS, name)
+                        .filter(snapshot -> caller.covers(snapshot.spec().name()))
+                        .isEmpty()) {
             caller.requireCovered("snapshot, base or VM", name);
         }
     }
@@ -51,21 +57,31 @@ public final class SpecRights {
     private static void refuse(Caller caller, String what, Stream<String> missing) {
         List<String> all = missing.distinct().toList();
         if (!all.isEmpty()) {
-            throw caller.forbidden(what + ", which uses " + String.join(", ", all) + ". Ask an administrator for a token that allows this");
+            throw caller.forbidden(what + ", which uses " + String.join(", ", all)
+                    + ". Ask an administrator for a token that allows this");
         }
     }
 
     private static Stream<String> missing(Caller caller, ResolvedSpec vm) {
         Stream<String> foreign = Stream.of(
                         outside(caller, "volume", vm.extras().volumes().stream().map(VolumeMount::name)),
-                        outside(caller, "secret", SecretReferences.usesOf(vm).stream().map(SecretUse::secret)),
-                        outside(caller, "network", vm.networks().stream().filter(nic -> nic.cluster() != null).flatMap(nic -> nic.cluster().networks().stream())))
+                        outside(
+                                caller,
+                                "secret",
+                                SecretReferences.usesOf(vm).stream().map(SecretUse::secret)),
+                        outside(
+                                caller,
+                                "network",
+                                vm.networks().stream()
+                                        .filter(nic -> nic.cluster() != null)
+                                        .flatMap(nic -> nic.cluster().networks().stream())))
                 .flatMap(each -> each);
         return Stream.concat(missingGrants(caller, vm), foreign);
     }
 
     private static Stream<String> outside(Caller caller, String kind, Stream<String> names) {
-        return names.filter(name -> !caller.covers(name)).map(name -> "the " + kind + " " + name + " (its name does not start with '" + caller.prefix() + "')");
+        return names.filter(name -> !caller.covers(name))
+                .map(name -> "the " + kind + " " + name + " (its name does not start with '" + caller.prefix() + "')");
     }
 
     private static Stream<String> missingGrants(Caller caller, ResolvedSpec vm) {
@@ -74,7 +90,8 @@ public final class SpecRights {
         }
         Grants grants = caller.grants();
         List<String> missing = new ArrayList<>();
-        hostPaths(vm).filter(path -> !grants.directories().contains(path.replaceFirst("(?<=.)/+$", "")))
+        hostPaths(vm)
+                .filter(path -> !grants.directories().contains(path.replaceFirst("(?<=.)/+$", "")))
                 .forEach(path -> missing.add("the host path " + path + " (--allow-dir)"));
         for (ResolvedSpec.Nic nic : vm.networks()) {
             if (nic.usesNat() && !grants.nat()) {
@@ -82,7 +99,11 @@ public final class SpecRights {
             } else if (nic.bridge() != null && !grants.bridges().contains(nic.bridge())) {
                 missing.add("the bridge " + nic.bridge() + " (--allow-bridge)");
             }
-            Stream.concat(nic.ports().stream(), nic.cluster() == null ? Stream.empty() : nic.cluster().ports().stream().map(PublishedPort::port))
+            Stream.concat(
+                            nic.ports().stream(),
+                            nic.cluster() == null
+                                    ? Stream.empty()
+                                    : nic.cluster().ports().stream().map(PublishedPort::port))
                     .filter(port -> !grants.allowsPort(port.hostPort()))
                     .forEach(port -> missing.add("the host port " + port.hostPort() + " (--allow-ports)"));
         }
@@ -96,9 +117,13 @@ public final class SpecRights {
     }
 
     private static Stream<String> hostPaths(ResolvedSpec vm) {
-        Stream<String> boot = Stream.concat(Stream.of(vm.boot().kernel(), vm.boot().initrd()), vm.boot().modules().stream().map(Boot.Loaded::path))
+        Stream<String> boot = Stream.concat(
+                        Stream.of(vm.boot().kernel(), vm.boot().initrd()),
+                        vm.boot().modules().stream().map(Boot.Loaded::path))
                 .filter(file -> file != null && StoredBootFile.named(file).isEmpty());
-        return Stream.of(boot, vm.extras().folders().stream().map(FolderMount::folder),
+        return Stream.of(
+                        boot,
+                        vm.extras().folders().stream().map(FolderMount::folder),
                         vm.workload() == null ? Stream.<String>empty() : vm.workload().secrets().values().stream())
                 .flatMap(each -> each);
     }

@@ -1,26 +1,26 @@
 package dev.stardust.ops.access;
 
-import java.util.Objects;
-import dev.stardust.cluster.security.Grants;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.HostEntry;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.NamedToken;
-import dev.stardust.vm.catalog.TokenEntry;
+import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Tokens;
-import java.util.concurrent.CompletionStage;
-import java.util.regex.Pattern;
-import java.util.function.Supplier;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.ops.member.Member;
-import dev.stardust.cluster.security.Role;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.catalog.TokenEntry;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
 
 /**
  * Creates, lists and revokes named tokens.
@@ -46,16 +46,26 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
     }
 
     private static Tokens.Token describe(String name, TokenEntry token) {
-        return new Tokens.Token(name, token.role().label(), token.prefix().isEmpty() ? null : token.prefix(),
-                token.role() == Role.OPERATOR ? token.grants() : null, token.created(), token.createdBy(),
-                token.expiresMs() == null ? null : Instant.ofEpochMilli(token.expiresMs()).truncatedTo(ChronoUnit.SECONDS).toString(),
+        return new Tokens.Token(
+                name,
+                token.role().label(),
+                token.prefix().isEmpty() ? null : token.prefix(),
+                token.role() == Role.OPERATOR ? token.grants() : null,
+                token.created(),
+                token.createdBy(),
+                token.expiresMs() == null
+                        ? null
+                        : Instant.ofEpochMilli(token.expiresMs())
+                                .truncatedTo(ChronoUnit.SECONDS)
+                                .toString(),
                 token.hasExpired(System.currentTimeMillis()) ? true : null);
     }
 
     public CompletionStage<Tokens.Created> create(Tokens.Create request, Caller by) {
         String name = request.name();
         if (!NamedToken.NAME.matcher(name).matches() || name.equals(Caller.ROOT) || name.equals(Caller.HOST)) {
-            throw usage("the name of a token must be 1 to 40 characters from a-z, 0-9, _ and -, other than 'root' and 'host'");
+            throw usage(
+                    "the name of a token must be 1 to 40 characters from a-z, 0-9, _ and -, other than 'root' and 'host'");
         }
         NamedToken token = NamedToken.create(name);
         TokenEntry entry = entry(request, token, by);
@@ -63,26 +73,38 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
             requireTls(node.get(), picture, "named tokens");
             picture.requireLevel(HostEntry.TEAM_LEVEL);
             if (picture.find(Kind.TOKENS, name).isPresent()) {
-                throw new ClusterException(ErrorCode.CONFLICT, "token " + name + " already exists: choose another name, or run 'stardust token revoke " + name + "' first");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "token " + name + " already exists: choose another name, or run 'stardust token revoke " + name
+                                + "' first");
             }
             if (picture.all(Kind.TOKENS).size() >= MAX_TOKENS) {
-                throw new ClusterException(ErrorCode.REFUSED, "the cluster has " + MAX_TOKENS + " tokens, which is the limit: revoke the expired ones");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "the cluster has " + MAX_TOKENS + " tokens, which is the limit: revoke the expired ones");
             }
-            return new Change<>(List.of(picture.unchanged(Kind.TOKENS, name)), List.of(Kind.TOKENS.put(name, entry)),
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.TOKENS, name)),
+                    List.of(Kind.TOKENS.put(name, entry)),
                     new Tokens.Created(name, token.text(), fingerprint.get()));
         });
     }
 
     /** Fails unless every host refuses plain text. */
     public static void requireTls(Member member, Picture picture, String what) {
-        if (member.tlsStage().takesPlainText() || picture.hosts().values().stream().anyMatch(host -> host.tlsStage().takesPlainText())) {
-            throw new ClusterException(ErrorCode.REFUSED,
-                    what + " need TLS, because without it anybody can control the cluster through the nodes' other ports: run 'stardust cluster secure' first");
+        if (member.tlsStage().takesPlainText()
+                || picture.hosts().values().stream()
+                        .anyMatch(host -> host.tlsStage().takesPlainText())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    what
+                            + " need TLS, because without it anybody can control the cluster through the nodes' other ports: run 'stardust cluster secure' first");
         }
     }
 
     private static TokenEntry entry(Tokens.Create request, NamedToken token, Caller by) {
-        Role role = Role.of(request.role()).orElseThrow(() -> usage("the role must be viewer, operator or administrator"));
+        Role role =
+                Role.of(request.role()).orElseThrow(() -> usage("the role must be viewer, operator or administrator"));
         Grants grants = Objects.requireNonNullElse(request.grants(), Grants.NONE);
         grants.validate();
         if (role != Role.OPERATOR && !grants.equals(Grants.NONE)) {
@@ -98,8 +120,16 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
             throw usage("the lifetime of a token must be at least 1 second");
         }
         Instant now = Instant.now();
-        return new TokenEntry(token.hash(), role, Objects.requireNonNullElse(request.prefix(), ""), grants, now.truncatedTo(ChronoUnit.SECONDS).toString(), by.token(),
-                request.seconds() == null ? null : now.plusSeconds(request.seconds()).toEpochMilli());
+        return new TokenEntry(
+                token.hash(),
+                role,
+                Objects.requireNonNullElse(request.prefix(), ""),
+                grants,
+                now.truncatedTo(ChronoUnit.SECONDS).toString(),
+                by.token(),
+                request.seconds() == null
+                        ? null
+                        : now.plusSeconds(request.seconds()).toEpochMilli());
     }
 
     private static ClusterException usage(String message) {
@@ -112,7 +142,8 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
         }
         return node.get().catalog().change("revoking token " + name, picture -> {
             picture.require(Kind.TOKENS, "token", name);
-            return new Change<>(List.of(picture.unchanged(Kind.TOKENS, name)), List.of(Kind.TOKENS.delete(name)), new Named(name));
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.TOKENS, name)), List.of(Kind.TOKENS.delete(name)), new Named(name));
         });
     }
 }

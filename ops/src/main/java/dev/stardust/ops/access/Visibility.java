@@ -1,27 +1,27 @@
 package dev.stardust.ops.access;
 
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Stream;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.EventStream;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Networks;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Secrets;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Stats;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Volumes;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.ops.resource.Operation;
-import dev.stardust.cluster.security.Role;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.ops.resource.Nodes;
-import dev.stardust.ops.resource.Upkeep;
-import dev.stardust.ops.resource.Images;
-import dev.stardust.ops.resource.Deployments;
-import dev.stardust.ops.resource.Vms;
-import dev.stardust.ops.resource.Snapshots;
-import dev.stardust.ops.resource.Volumes;
-import dev.stardust.ops.resource.Secrets;
-import dev.stardust.ops.resource.Stats;
-import dev.stardust.ops.resource.Networks;
-import dev.stardust.ops.resource.EventStream;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 
 /** Removes from a response what a viewer or a limited token may not see. Has no side effects. */
 final class Visibility {
@@ -56,7 +56,8 @@ final class Visibility {
             return visible;
         }
         JsonNode tree = Api.JSON.valueToTree(visible);
-        HIDDEN_FROM_VIEWERS.get(operation).forEach(field -> tree.findParents(field).forEach(parent -> ((ObjectNode) parent).remove(field)));
+        HIDDEN_FROM_VIEWERS.get(operation).forEach(field -> tree.findParents(field)
+                .forEach(parent -> ((ObjectNode) parent).remove(field)));
         return tree;
     }
 
@@ -65,16 +66,24 @@ final class Visibility {
             return covered(stream, caller);
         }
         if (response instanceof Upkeep.Events page) {
-            return new Upkeep.Events(page.events().stream().filter(event -> caller.covers(event.name())).toList(), page.cursor(), page.more(), page.silent());
+            return new Upkeep.Events(
+                    page.events().stream()
+                            .filter(event -> caller.covers(event.name()))
+                            .toList(),
+                    page.cursor(),
+                    page.more(),
+                    page.silent());
         }
         if (LISTS.containsKey(operation)) {
             ArrayNode items = Api.JSON.valueToTree(response);
-            return items.removeIf(item -> LISTS.get(operation).stream().noneMatch(field -> caller.covers(item.path(field).asText())));
+            return items.removeIf(item -> LISTS.get(operation).stream()
+                    .noneMatch(field -> caller.covers(item.path(field).asText())));
         }
         if (response instanceof Images.Inspected || response instanceof Nodes.Cluster) {
             ObjectNode tree = Api.JSON.valueToTree(response);
             tree.remove("losses");
-            Stream.of("vms", "bases").map(tree::path).filter(JsonNode::isArray).forEach(names -> ((ArrayNode) names).removeIf(name -> !caller.covers(name.asText())));
+            Stream.of("vms", "bases").map(tree::path).filter(JsonNode::isArray).forEach(names -> ((ArrayNode) names)
+                    .removeIf(name -> !caller.covers(name.asText())));
             return tree;
         }
         return response;
@@ -85,11 +94,16 @@ final class Visibility {
         AtomicReference<EventStream.Status> status = new AtomicReference<>(new EventStream.Status(List.of()));
         return () -> {
             List<EventStream.Message> all = stream.next();
-            all.stream().map(EventStream.Message::data).filter(EventStream.Status.class::isInstance).forEach(data -> status.set((EventStream.Status) data));
+            all.stream()
+                    .map(EventStream.Message::data)
+                    .filter(EventStream.Status.class::isInstance)
+                    .forEach(data -> status.set((EventStream.Status) data));
             List<EventStream.Message> own = all.stream()
                     .filter(message -> !(message.data() instanceof Upkeep.Event event) || caller.covers(event.name()))
                     .toList();
-            return own.isEmpty() && !all.isEmpty() ? List.of(new EventStream.Message(all.get(all.size() - 1).cursor(), status.get())) : own;
+            return own.isEmpty() && !all.isEmpty()
+                    ? List.of(new EventStream.Message(all.get(all.size() - 1).cursor(), status.get()))
+                    : own;
         };
     }
 }

@@ -1,11 +1,11 @@
 package dev.stardust.ops.api;
 
-import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
-import java.security.cert.X509Certificate;
-import java.util.Optional;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.resource.Operation;
+import java.security.cert.X509Certificate;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * Decides what the callers of the HTTP API may do, and records what they do. The defaults know only the root token, and
@@ -32,7 +32,8 @@ public interface AccessControl {
     }
 
     /** Runs a request of a caller who has the operation's role, unless it lacks another right. Never throws. */
-    default <Q, A> CompletionStage<A> run(Operation<Q, A> operation, Call<Q> call, Origin origin, Function<Call<Q>, CompletionStage<A>> work) {
+    default <Q, A> CompletionStage<A> run(
+            Operation<Q, A> operation, Call<Q> call, Origin origin, Function<Call<Q>, CompletionStage<A>> work) {
         return work.apply(call);
     }
 

@@ -1,14 +1,12 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.protocol.ErrorDetail;
-import java.util.Objects;
-import java.util.function.Supplier;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.EventStream;
@@ -20,16 +18,17 @@ import io.javalin.http.HandlerType;
 import io.javalin.http.HttpStatus;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
 
@@ -148,7 +147,10 @@ public final class ApiServer implements AutoCloseable {
                 unknown.checkQuery(ctx.queryParamMap());
             }
             Call<Q> call = new Call<>(
-                    reads ? null : body(ctx, operation.request(), unknown), parameters(ctx, query.keySet(), origin), null, caller);
+                    reads ? null : body(ctx, operation.request(), unknown),
+                    parameters(ctx, query.keySet(), origin),
+                    null,
+                    caller);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
             CompletionStage<?> answer =
                     operation.isLong() ? startJob(ctx, operation, call, origin) : ask(operation, call, origin);
@@ -175,8 +177,9 @@ public final class ApiServer implements AutoCloseable {
         // The body of an enrolment carries a join token instead.
         Caller caller = operation.equals(Clusters.ENROL) ? Caller.NODE : Objects.requireNonNull(origin.caller());
         if (!caller.role().includes(operation.role())) {
-            ClusterException refusal = caller.forbidden("has the role " + caller.role().label() + ", but " + operation.method() + " "
-                    + operation.path() + " needs the role " + operation.role().label() + ": ask an administrator");
+            ClusterException refusal = caller.forbidden(
+                    "has the role " + caller.role().label() + ", but " + operation.method() + " " + operation.path()
+                            + " needs the role " + operation.role().label() + ": ask an administrator");
             door.access().refused(origin, refusal.getMessage());
             throw refusal;
         }
@@ -197,13 +200,18 @@ public final class ApiServer implements AutoCloseable {
 
     private static AccessControl.Origin origin(Context ctx) {
         String user = ctx.header(ASKER);
-        return new AccessControl.Origin(ctx.attribute(CALLER), ctx.ip(), user != null && user.matches("[\\w.-]{1,40}") ? user : null,
+        return new AccessControl.Origin(
+                ctx.attribute(CALLER),
+                ctx.ip(),
+                user != null && user.matches("[\\w.-]{1,40}") ? user : null,
                 ctx.method() + " " + ctx.path().substring("/v1".length()));
     }
 
     /** Only the holder of the root token names itself. Such a name has no space, so it cannot pass for a named token. */
     private static String asker(AccessControl.Origin origin) {
-        boolean named = origin.caller() != null && !origin.caller().equals(Caller.ADMINISTRATOR) && !origin.caller().equals(Caller.NODE);
+        boolean named = origin.caller() != null
+                && !origin.caller().equals(Caller.ADMINISTRATOR)
+                && !origin.caller().equals(Caller.NODE);
         String who = named ? "token " + origin.caller().token() : origin.user();
         return (who == null ? "" : who + "@") + origin.from();
     }
@@ -235,11 +243,14 @@ public final class ApiServer implements AutoCloseable {
         return PlainBytes.TYPE.equals(ctx.header("Accept"));
     }
 
-    private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin) {
+    private <Q, A> CompletionStage<Api.JobState> startJob(
+            Context ctx, Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin) {
         Job job = routes.jobs()
                 .start(
                         origin.line(),
-                        call.word(ASKER), call.caller(), operation.role(),
+                        call.word(ASKER),
+                        call.caller(),
+                        operation.role(),
                         begun -> ask(operation, new Call<>(call.body(), call.words(), begun, call.caller()), origin));
         if (job.failure() != null) {
             return CompletableFuture.failedFuture(job.failure());
@@ -249,7 +260,8 @@ public final class ApiServer implements AutoCloseable {
     }
 
     /** Drops undeclared query parameters, so that no handler can use one that the OpenAPI description lacks. */
-    private static Map<String, List<String>> parameters(Context ctx, Set<String> declared, AccessControl.Origin origin) {
+    private static Map<String, List<String>> parameters(
+            Context ctx, Set<String> declared, AccessControl.Origin origin) {
         Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap());
         words.keySet().retainAll(declared);
         words.put(EventStream.LAST_ID, Collections.list(ctx.req().getHeaders(EventStream.LAST_ID)));
@@ -287,9 +299,10 @@ public final class ApiServer implements AutoCloseable {
         } catch (ClusterException e) {
             fail(ctx, e);
             ctx.skipRemainingHandlers();
-            ErrorDetail.Kind kind = e.detail() == null ? ErrorDetail.Kind.OTHER : e.detail().kind();
+            ErrorDetail.Kind kind = ErrorDetail.kindOf(e);
             if (kind == ErrorDetail.Kind.TOO_MANY_FAILURES) {
-                ctx.header("Retry-After", Integer.toString(FailedSignIns.WINDOW_S)).status(HttpStatus.TOO_MANY_REQUESTS);
+                ctx.header("Retry-After", Integer.toString(FailedSignIns.WINDOW_S))
+                        .status(HttpStatus.TOO_MANY_REQUESTS);
             } else if (kind == ErrorDetail.Kind.TOKEN_REJECTED) {
                 ctx.header("WWW-Authenticate", "Bearer").status(HttpStatus.UNAUTHORIZED);
             }

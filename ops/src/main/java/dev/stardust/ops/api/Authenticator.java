@@ -1,13 +1,13 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
-import java.util.Optional;
-import java.security.cert.X509Certificate;
-import java.util.function.Supplier;
 import io.javalin.http.Context;
+import java.security.cert.X509Certificate;
+import java.util.Optional;
+import java.util.function.Supplier;
 
 /** Finds out who has sent an HTTP request. Thread-safe. */
 final class Authenticator {
@@ -29,10 +29,15 @@ final class Authenticator {
 
     /** Returns a source of the request's caller, which throws once the caller's token or host key is no longer valid. */
     Supplier<Caller> callerOf(Context ctx) {
-        X509Certificate certificate = ctx.req().getAttribute(CERTIFICATES) instanceof X509Certificate[] chain && chain.length > 0 ? chain[0] : null;
+        X509Certificate certificate =
+                ctx.req().getAttribute(CERTIFICATES) instanceof X509Certificate[] chain && chain.length > 0
+                        ? chain[0]
+                        : null;
         String token = token(ctx);
         String address = ctx.ip();
-        return () -> Optional.ofNullable(certificate).flatMap(door.access()::callerOf).orElseGet(() -> holderOf(token, address));
+        return () -> Optional.ofNullable(certificate)
+                .flatMap(door.access()::callerOf)
+                .orElseGet(() -> holderOf(token, address));
     }
 
     /** A valid token is never limited, so that nobody can lock its holder out. */
@@ -43,11 +48,14 @@ final class Authenticator {
         Optional<NamedToken> named = NamedToken.parse(token);
         return named.flatMap(door.access()::callerOf).orElseThrow(() -> {
             if (!token.isEmpty() && !failures.add(address, token)) {
-                return ClusterException.detailed(ErrorCode.REFUSED,
-                        "wrong API token, and too many others have come from " + address + ": try again in a minute, or use a valid token",
+                return ClusterException.detailed(
+                        ErrorCode.REFUSED,
+                        "wrong API token, and too many others have come from " + address
+                                + ": try again in a minute, or use a valid token",
                         ErrorDetail.Kind.TOO_MANY_FAILURES.detail());
             }
-            return ClusterException.detailed(ErrorCode.REFUSED,
+            return ClusterException.detailed(
+                    ErrorCode.REFUSED,
                     named.isPresent()
                             ? named.get().whyRejected()
                             : "wrong or missing API token: pass the node's token file with --token-file or"

@@ -1,8 +1,8 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.Role;
 
@@ -39,7 +39,9 @@ public record Caller(String token, String id, Role role, String prefix, Grants g
 
     /** Returns the cluster network that the caller's VMs get instead of NAT, or null if they get NAT. */
     public String defaultNetwork() {
-        return isAdministrator() || grants.nat() ? null : (prefix.isEmpty() || prefix.endsWith("-") ? prefix : prefix + "-") + "default";
+        return isAdministrator() || grants.nat()
+                ? null
+                : (prefix.isEmpty() || prefix.endsWith("-") ? prefix : prefix + "-") + "default";
     }
 
     /** @param what the kind of object, such as "VM" */
@@ -52,6 +54,7 @@ public record Caller(String token, String id, Role role, String prefix, Grants g
 
     /** Returns the error for a missing right. {@code why} follows the token's name. */
     public ClusterException forbidden(String why) {
-        return ClusterException.detailed(ErrorCode.REFUSED, "token " + token + " " + why, ErrorDetail.Kind.FORBIDDEN.detail());
+        return ClusterException.detailed(
+                ErrorCode.REFUSED, "token " + token + " " + why, ErrorDetail.Kind.FORBIDDEN.detail());
     }
 }

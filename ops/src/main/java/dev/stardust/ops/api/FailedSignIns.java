@@ -1,10 +1,10 @@
 package dev.stardust.ops.api;
 
-import java.util.HashSet;
-import java.util.concurrent.TimeUnit;
 import java.util.HashMap;
-import java.util.Set;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** Counts the different wrong tokens that each address has presented in the current minute. Thread-safe. */

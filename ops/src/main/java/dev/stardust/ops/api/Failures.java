@@ -1,10 +1,10 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
 import java.io.IOException;
 import java.util.concurrent.TimeoutException;
@@ -56,7 +56,7 @@ public final class Failures {
     }
 
     static int httpStatus(ClusterException failure) {
-        return switch (failure.detail() == null ? ErrorDetail.Kind.OTHER : failure.detail().kind()) {
+        return switch (ErrorDetail.kindOf(failure)) {
             case FORBIDDEN, HOST_REMOVED -> 403;
             default -> httpStatus(failure.code());
         };

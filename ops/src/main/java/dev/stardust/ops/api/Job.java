@@ -1,7 +1,7 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.security.Role;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.resource.Api;
 import java.time.Instant;
 import java.util.Map;
@@ -39,8 +39,8 @@ public final class Job {
 
     /** @param role the role that the job's operation needs */
     Job(String id, String request, String by, Caller caller, Role role) {
-this.caller = caller;
-this.role = role;
+        this.caller = caller;
+        this.role = role;
         this.id = id;
         this.request = request;
         this.by = by;

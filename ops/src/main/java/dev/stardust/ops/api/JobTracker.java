@@ -1,11 +1,11 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.security.Role;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.resource.Api;
 import java.io.IOException;
 import java.util.Iterator;
@@ -111,8 +111,9 @@ public final class JobTracker {
             if (jobs.containsKey(id) && jobs.get(id).isListedFor(caller)) {
                 return jobs.get(id);
             }
-            List<String> matches =
-                    jobs.keySet().stream().filter(full -> full.startsWith(id) && jobs.get(full).isListedFor(caller)).toList();
+            List<String> matches = jobs.keySet().stream()
+                    .filter(full -> full.startsWith(id) && jobs.get(full).isListedFor(caller))
+                    .toList();
             if (matches.isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
@@ -133,7 +134,8 @@ public final class JobTracker {
     Api.JobSummary[] list(boolean onlyRunning, Caller caller) {
         synchronized (jobs) {
             return jobs.values().stream()
-.filter(job -> job.isListedFor(caller)).map(Job::summary)
+                    .filter(job -> job.isListedFor(caller))
+                    .map(Job::summary)
                     .filter(job -> !onlyRunning || job.finished() == null)
                     .toArray(Api.JobSummary[]::new);
         }

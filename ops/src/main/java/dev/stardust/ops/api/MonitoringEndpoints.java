@@ -77,7 +77,10 @@ final class MonitoringEndpoints {
     }
 
     private boolean seesAllNames(Context ctx) {
-        return NamedToken.parse(Authenticator.token(ctx)).flatMap(door.access()::callerOf).filter(caller -> !caller.isLimited()).isPresent();
+        return NamedToken.parse(Authenticator.token(ctx))
+                .flatMap(door.access()::callerOf)
+                .filter(caller -> !caller.isLimited())
+                .isPresent();
     }
 
     private static boolean presents(Context ctx, String token) {

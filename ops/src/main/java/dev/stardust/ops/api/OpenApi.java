@@ -1,6 +1,5 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Tokens;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -29,6 +28,7 @@ import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Stats;
 import dev.stardust.ops.resource.Tiers;
+import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Usage;
@@ -67,7 +67,7 @@ final class OpenApi {
             Memories.class,
             Networks.class,
             Secrets.class,
-Tokens.class,
+            Tokens.class,
             Nodes.class,
             Resizes.class,
             SecureBoot.class,
@@ -114,10 +114,14 @@ Tokens.class,
 
     private static Map<Integer, String> errors() {
         Map<Integer, String> all = new TreeMap<>(Map.of(
-                401, "REFUSED: the API token is wrong or missing.",
-                403, "REFUSED: the token lacks a right, or the node accepts no plain HTTP from other hosts.",
-429, "REFUSED: the token is wrong, like too many others from this address.",
-                413, "USAGE: the request body is too large."));
+                401,
+                "REFUSED: the API token is wrong or missing.",
+                403,
+                "REFUSED: the token lacks a right, or the node accepts no plain HTTP from other hosts.",
+                429,
+                "REFUSED: the token is wrong, like too many others from this address.",
+                413,
+                "USAGE: the request body is too large."));
         for (ErrorCode code : ErrorCode.values()) {
             String meaning =
                     switch (code) {
@@ -165,7 +169,7 @@ Tokens.class,
         ObjectNode entry = path.putObject(operation.method().toLowerCase(Locale.ROOT))
                 .put("operationId", Character.toLowerCase(tag.charAt(0)) + tag.substring(1) + action)
                 .put("summary", operation.summary())
-.put("x-role", operation.role().label());
+                .put("x-role", operation.role().label());
         entry.putArray("tags").add(tag);
         if (operation.equals(Clusters.ENROL)) {
             entry.putArray("security");

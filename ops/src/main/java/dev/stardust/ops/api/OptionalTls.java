@@ -58,7 +58,7 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
             SslContextFactory.Server contexts = new SslContextFactory.Server();
             contexts.setSslContext(door.tls().orElseThrow());
             contexts.setIncludeProtocols(Credentials.PROTOCOL);
-contexts.setWantClientAuth(true); // Other nodes present their host keys.
+            contexts.setWantClientAuth(true); // Other nodes present their host keys.
             tls = new SslConnectionFactory(contexts, HttpVersion.HTTP_1_1.asString());
             LifeCycle.start(tls);
         }

@@ -1,12 +1,11 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.cluster.security.NamedToken;
-import java.util.function.Supplier;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
@@ -23,6 +22,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.HttpsURLConnection;
@@ -362,7 +362,8 @@ public final class ApiClient {
             // Not a Stardust error body, so report the HTTP status.
         }
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
-            return CliException.ofRejectedToken(NamedToken.parse(token).map(NamedToken::whyRejected).orElse(WRONG_TOKEN));
+            return CliException.ofRejectedToken(
+                    NamedToken.parse(token).map(NamedToken::whyRejected).orElse(WRONG_TOKEN));
         }
         return new CliException(
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());

@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Nodes;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.io.InputStream;
@@ -52,7 +52,11 @@ final class ClusterAdminCommands {
                 description = "Set how long the token is valid, such as 90s, 10m or 24h (default: 1h).")
         private String ttl;
 
-        @Option(names = "--uses", paramLabel = "N", description = "Let at most N nodes join with it (default: 1 if the cluster requires host keys, else any number).")
+        @Option(
+                names = "--uses",
+                paramLabel = "N",
+                description =
+                        "Let at most N nodes join with it (default: 1 if the cluster requires host keys, else any number).")
         private Integer uses;
 
         @Override
@@ -82,7 +86,10 @@ final class ClusterAdminCommands {
         @Spec
         private CommandSpec command;
 
-        @Option(names = "--host-keys", description = "Also let only the keys of the cluster's hosts connect, so that 'node rm' shuts a host out. Needs upgraded hosts.")
+        @Option(
+                names = "--host-keys",
+                description =
+                        "Also let only the keys of the cluster's hosts connect, so that 'node rm' shuts a host out. Needs upgraded hosts.")
         private boolean hostKeys;
 
         @Override
@@ -110,10 +117,13 @@ final class ClusterAdminCommands {
 
         @Override
         void show(PrintWriter out, Clusters.Secured done) {
-            out.println((hostKeys ? "hosts that require host keys: " : "hosts using TLS: ") + String.join(", ", done.hosts()));
+            out.println((hostKeys ? "hosts that require host keys: " : "hosts using TLS: ")
+                    + String.join(", ", done.hosts()));
             done.waiting()
-                    .forEach(host -> out.println(
-                            host + (hostKeys ? " did not respond: it switches when its node rejoins" : " did not respond: start its node, then run 'stardust cluster secure' again")));
+                    .forEach(host -> out.println(host
+                            + (hostKeys
+                                    ? " did not respond: it switches when its node rejoins"
+                                    : " did not respond: start its node, then run 'stardust cluster secure' again")));
         }
     }
 
@@ -301,7 +311,10 @@ final class ClusterAdminCommands {
             plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
             plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
             if (plan.tokens() != null && !plan.tokens().isEmpty()) {
-                CliContext.current().out().println("valid afterwards: the tokens " + String.join(", ", plan.tokens()) + "; revoke any again that was revoked lately");
+                CliContext.current()
+                        .out()
+                        .println("valid afterwards: the tokens " + String.join(", ", plan.tokens())
+                                + "; revoke any again that was revoked lately");
             }
             if (dryRun) {
                 return 0;

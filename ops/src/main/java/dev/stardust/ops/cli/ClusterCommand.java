@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
             ClusterAdminCommands.Token.class,
             MetricsTokenCommand.class,
             ClusterAdminCommands.Secure.class,
-RotateCommand.Authority.class,
+            RotateCommand.Authority.class,
             ClusterAdminCommands.Backup.class,
             BucketCommands.BackupGroup.class,
             BucketCommands.BucketGroup.class,

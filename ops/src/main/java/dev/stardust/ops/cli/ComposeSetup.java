@@ -103,6 +103,9 @@ final class ComposeSetup {
         String pulled = sought == null || sought.reference() == null ? null : sought.image();
         if (pulled != null) {
             image.rename(pulled);
+        } else if (image.build() != null
+                || ImagePull.seek(client, image.name(), false).image() == null) {
+            image.rename(TokenCommand.withPrefix(client, image.name()));
         }
         String name = image.name();
         // An image of that name from another reference is a different image. A built or loaded one has no reference.

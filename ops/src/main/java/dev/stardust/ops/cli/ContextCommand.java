@@ -1,17 +1,16 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.ops.launch.NodeAddressFile;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "context",
@@ -22,7 +21,12 @@ import picocli.CommandLine.Model.CommandSpec;
 final class ContextCommand {
     record Row(String name, String node, boolean current) {}
 
-    @Command(name = "ls", aliases = "list", mixinStandardHelpOptions = true, description = "List the contexts.", footer = "stardust context ls")
+    @Command(
+            name = "ls",
+            aliases = "list",
+            mixinStandardHelpOptions = true,
+            description = "List the contexts.",
+            footer = "stardust context ls")
     static final class Ls implements Callable<Integer> {
         @Mixin
         private OutputOptions output;
@@ -33,8 +37,11 @@ final class ContextCommand {
         @Override
         public Integer call() throws IOException {
             String current = Contexts.current();
-            List<Row> rows = new ArrayList<>(List.of(new Row(Contexts.LOCAL, NodeAddressFile.read(DataFolder.defaultPath()), current.equals(Contexts.LOCAL))));
-            Contexts.names().forEach(name -> rows.add(new Row(name, Contexts.read(Contexts.directory(name).resolve("node")), current.equals(name))));
+            List<Row> rows = new ArrayList<>(List.of(new Row(
+                    Contexts.LOCAL, NodeAddressFile.read(DataFolder.defaultPath()), current.equals(Contexts.LOCAL))));
+            Contexts.names()
+                    .forEach(name -> rows.add(new Row(
+                            name, Contexts.read(Contexts.directory(name).resolve("node")), current.equals(name))));
             output.print(spec.commandLine().getOut(), rows, out -> {
                 TextTable table = new TextTable("NAME", "NODE", "CURRENT");
                 rows.forEach(row -> table.row(row.name(), row.node(), row.current() ? "*" : ""));
@@ -51,7 +58,10 @@ final class ContextCommand {
     @Command(
             name = "use",
             mixinStandardHelpOptions = true,
-            description = {"Send later commands to another cluster.", "--node, --token-file and their variables take precedence."},
+            description = {
+                "Send later commands to another cluster.",
+                "--node, --token-file and their variables take precedence."
+            },
             footer = {"stardust context use prod", "stardust context use local"})
     static final class Use implements Callable<Integer> {
         @Parameters(paramLabel = "NAME", description = "Name of the context, or 'local' for this machine's node.")
@@ -59,20 +69,27 @@ final class ContextCommand {
 
         @Override
         public Integer call() throws IOException {
-            Contexts.use(name.equals(Contexts.LOCAL) ? name : Contexts.existing(name).getFileName().toString());
+            Contexts.use(
+                    name.equals(Contexts.LOCAL)
+                            ? name
+                            : Contexts.existing(name).getFileName().toString());
             CliContext.current().out().println(name);
             return 0;
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true, description = {"Delete a context from this machine.", "Its token stays valid."}, footer = "stardust context rm prod")
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = {"Delete a context from this machine.", "Its token stays valid."},
+            footer = "stardust context rm prod")
     static final class Remove implements Callable<Integer> {
         @Parameters(paramLabel = "NAME", description = "Name of the context.")
         private String name;
 
         @Override
         public Integer call() throws IOException {
-            FileTree.delete(Contexts.existing(name));
+            TemporaryDirectory.remove(Contexts.existing(name));
             if (Contexts.current().equals(name)) {
                 Contexts.use(Contexts.LOCAL);
             }

@@ -1,13 +1,13 @@
 package dev.stardust.ops.cli;
 
-import java.util.stream.Stream;
-import java.nio.file.Files;
-import java.util.Objects;
-import java.util.List;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
 import dev.stardust.ops.launch.TokenFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The clusters that this user has logged in to. Each is a directory with the files {@code node} and {@code token}, and
@@ -27,19 +27,25 @@ final class Contexts {
         CliContext context = CliContext.current();
         String config = context.variable("XDG_CONFIG_HOME");
         String home = Objects.requireNonNullElse(context.variable("HOME"), System.getProperty("user.home"));
-        return (config != null && config.startsWith("/") ? Path.of(config) : Path.of(home, ".config")).resolve("stardust");
+        return (config != null && config.startsWith("/") ? Path.of(config) : Path.of(home, ".config"))
+                .resolve("stardust");
     }
 
     static Path directory(String name) {
         if (!NAME.matcher(name).matches() || name.equals(LOCAL)) {
-            throw new CliException(CliException.USAGE, "the name of a context must be letters, digits, '.', '_' and '-', other than '" + LOCAL + "'");
+            throw new CliException(
+                    CliException.USAGE,
+                    "the name of a context must be letters, digits, '.', '_' and '-', other than '" + LOCAL + "'");
         }
         return root().resolve("contexts").resolve(name);
     }
 
     static Path existing(String name) {
         if (!Files.exists(directory(name).resolve("node"))) {
-            throw new CliException(CliException.NOT_FOUND, "there is no context " + name + ": run 'stardust login HOST', or 'stardust context use " + LOCAL + "'");
+            throw new CliException(
+                    CliException.NOT_FOUND,
+                    "there is no context " + name + ": run 'stardust login HOST', or 'stardust context use " + LOCAL
+                            + "'");
         }
         return directory(name);
     }
@@ -57,7 +63,11 @@ final class Contexts {
     static List<String> names() throws IOException {
         Path all = root().resolve("contexts");
         try (Stream<Path> directories = Files.isDirectory(all) ? Files.list(all) : Stream.empty()) {
-            return directories.filter(directory -> Files.exists(directory.resolve("node"))).map(directory -> directory.getFileName().toString()).sorted().toList();
+            return directories
+                    .filter(directory -> Files.exists(directory.resolve("node")))
+                    .map(directory -> directory.getFileName().toString())
+                    .sorted()
+                    .toList();
         }
     }
 
@@ -65,7 +75,9 @@ final class Contexts {
         try {
             return Files.readString(file).strip();
         } catch (IOException e) {
-            throw new CliException(CliException.REFUSED, "cannot read " + file + ": check its permissions, or run 'stardust login' again");
+            throw new CliException(
+                    CliException.REFUSED,
+                    "cannot read " + file + ": check its permissions, or run 'stardust login' again");
         }
     }
 }

@@ -36,7 +36,7 @@ final class HelpLayout {
             new Group(
                     "Deploy and operate a cluster",
                     "node cluster network deploy plan validate convert deployment secret migrate drain rebalance"),
-new Group("Share a cluster", "token login context whoami audit"));
+            new Group("Share a cluster", "token login context whoami audit"));
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(

@@ -80,7 +80,8 @@ final class ImageLoadCommand implements Callable<Integer> {
 
     /** Imports an archive under a name that another image may have. */
     static void replace(ApiClient client, Path archive, String name) {
-        String passing = TokenCommand.withPrefix(client, "loading-" + UUID.randomUUID().toString().substring(0, 8));
+        String passing = TokenCommand.withPrefix(
+                client, "loading-" + UUID.randomUUID().toString().substring(0, 8));
         ImageImport.byNode(client, passing, archive, null);
         try {
             client.askWith("force=true", Images.TAG, new Named(name), passing);

@@ -65,11 +65,11 @@ final class ImagePull {
                             + " it with 'stardust pull " + sought.reference() + "'");
         }
         CliContext.current().requirePlainJvm(); // A credential helper may use the terminal.
-        err.println(
-                "stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());
+        String name = TokenCommand.withPrefix(client, sought.name());
+        err.println("stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + name);
         err.flush();
-        byNode(client, sought, sought.name(), false, Map.of());
-        return sought.name();
+        byNode(client, sought, name, false, Map.of());
+        return name;
     }
 
     private static String advice(String image, String hint) {

@@ -1,28 +1,25 @@
 package dev.stardust.ops.cli;
 
-import java.util.Base64;
-import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.http.Proxies;
-import java.util.ArrayList;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.Trust;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Tokens;
-import java.nio.file.Files;
-import java.security.cert.X509Certificate;
-import java.util.List;
-import java.security.GeneralSecurityException;
+import java.io.Console;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Spec;
-import picocli.CommandLine.Model.CommandSpec;
-import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.resource.Nodes;
-import java.io.Console;
 
 @Command(
         name = "login",
@@ -31,7 +28,7 @@ import java.io.Console;
             "Store a token for a cluster, and use that cluster from now on.",
             "The token is read from standard input, or from a prompt on a terminal. It is sent only after the node is verified."
         },
-        footer = {"stardust login node-1.example.org", "stardust login --name prod 10.0.0.1:7700 < ann.token"})
+        footer = {"stardust login node-1.example.org", "stardust login --name prod --fingerprint FINGERPRINT 10.0.0.1"})
 final class LoginCommand implements Callable<Integer> {
     private static final int MAX_TOKEN_BYTES = 4_096;
 
@@ -41,11 +38,17 @@ final class LoginCommand implements Callable<Integer> {
     @Option(names = "--name", paramLabel = "NAME", description = "Name the context (default: the host).")
     private String name;
 
-    @Option(names = "--fingerprint", paramLabel = "HEX",
-            description = "Trust the cluster's CA if it has this fingerprint, which 'token create' prints (default: ask, unless this machine trusts the node's certificate).")
+    @Option(
+            names = "--fingerprint",
+            paramLabel = "HEX",
+            description =
+                    "Trust the cluster's CA if it has this fingerprint, which 'token create' prints (default: ask, unless this machine trusts the node's certificate).")
     private String fingerprint;
 
-    @Option(names = "--ca-file", paramLabel = "FILE", description = "Trust the CA in FILE, which has signed the API's own certificate.")
+    @Option(
+            names = "--ca-file",
+            paramLabel = "FILE",
+            description = "Trust the CA in FILE, which has signed the API's own certificate.")
     private Path caFile;
 
     @Override
@@ -63,7 +66,8 @@ final class LoginCommand implements Callable<Integer> {
         try {
             storeTrust(address, trial);
             TokenFile.replace(trial.resolve("token"), readToken(directory, address));
-            Tokens.Token self = TokenCommand.requireSupport(NodeOptions.ofContext(address, trial).client(), "'login'");
+            Tokens.Token self = TokenCommand.requireSupport(
+                    NodeOptions.ofContext(address, trial).client(), "'login'");
             for (String file : List.of(TokenFile.AUTHORITY, Contexts.OWN_CA, "token")) {
                 if (Files.exists(trial.resolve(file))) {
                     TokenFile.replace(directory.resolve(file), Files.readString(trial.resolve(file)));
@@ -73,12 +77,16 @@ final class LoginCommand implements Callable<Integer> {
             }
             TokenFile.replace(directory.resolve("node"), address);
             Contexts.use(chosen);
-            context.out().println("logged in to " + address + " as " + self.name() + " (" + self.role() + "); the current context is " + chosen);
+            context.out()
+                    .println("logged in to " + address + " as " + self.name() + " (" + self.role()
+                            + "); the current context is " + chosen);
         } finally {
-            FileTree.delete(trial);
+            TemporaryDirectory.remove(trial);
         }
         if (NodeOptions.isSetByVariables()) {
-            context.err().println("warning: STARDUST_NODE, STARDUST_TOKEN_FILE and STARDUST_DATA take precedence over the context: unset them");
+            context.err()
+                    .println(
+                            "warning: STARDUST_NODE, STARDUST_TOKEN_FILE and STARDUST_DATA take precedence over the context: unset them");
         }
         return 0;
     }
@@ -93,14 +101,27 @@ final class LoginCommand implements Callable<Integer> {
             return;
         }
         List<X509Certificate> seen = new ArrayList<>();
-        ApiClient probe = new ApiClient(address, "", Trust.pinned(certificate -> {
-            seen.add(certificate);
-            return certificate.getBasicConstraints() >= 0;
-        }), new Proxies(CliContext.current().environment()), warning -> {});
-        if (!connects(probe) || !seen.get(seen.size() - 1).getSubjectX500Principal().getName().startsWith("CN=Stardust ")) {
-            throw new CliException(CliException.REFUSED, seen.isEmpty()
-                    ? "the node at " + address + " does not use TLS, so it cannot take a token safely: run 'stardust cluster secure' on its host"
-                    : "this machine does not trust the certificate of " + address + ": pass its CA with --ca-file, or use the node's IP address");
+        ApiClient probe = new ApiClient(
+                address,
+                "",
+                Trust.pinned(certificate -> {
+                    seen.add(certificate);
+                    return certificate.getBasicConstraints() >= 0;
+                }),
+                new Proxies(CliContext.current().environment()),
+                warning -> {});
+        if (!connects(probe)
+                || !seen.get(seen.size() - 1)
+                        .getSubjectX500Principal()
+                        .getName()
+                        .startsWith("CN=Stardust ")) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    seen.isEmpty()
+                            ? "the node at " + address
+                                    + " does not use TLS, so it cannot take a token safely: run 'stardust cluster secure' on its host"
+                            : "this machine does not trust the certificate of " + address
+                                    + ": pass its CA with --ca-file, or use the node's IP address");
         }
         X509Certificate authority = seen.get(seen.size() - 1);
         confirm(address, Trust.fingerprint(authority.getPublicKey()));
@@ -123,10 +144,18 @@ final class LoginCommand implements Callable<Integer> {
     private void confirm(String address, String actual) {
         String found = "the CA of " + address + " has the fingerprint " + actual;
         if (fingerprint != null && !fingerprint.strip().equalsIgnoreCase(actual)) {
-            throw new CliException(CliException.REFUSED, found + ", which differs from --fingerprint. Check the address, and ask an administrator whether the CA was rotated");
+            throw new CliException(
+                    CliException.REFUSED,
+                    found
+                            + ", which differs from --fingerprint. Check the address, and ask an administrator whether the CA was rotated");
         }
-        if (fingerprint == null && (console() == null || !String.valueOf(console().readLine("%s%nDoes it match the administrator's? [y/N] ", found)).matches("(?i)y(es)?"))) {
-            throw new CliException(CliException.REFUSED, found + ". Compare it with the administrator's, and pass it with --fingerprint");
+        if (fingerprint == null
+                && (console() == null
+                        || !String.valueOf(console().readLine("%s%nDoes it match the administrator's? [y/N] ", found))
+                                .matches("(?i)y(es)?"))) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    found + ". Compare it with the administrator's, and pass it with --fingerprint");
         }
     }
 
@@ -136,11 +165,18 @@ final class LoginCommand implements Callable<Integer> {
 
     /** Without a new token, a context keeps its own. It is never sent to another address. */
     private static String readToken(Path directory, String address) throws IOException {
-        boolean known = Files.exists(directory.resolve("node")) && Contexts.read(directory.resolve("node")).equals(address);
-        char[] typed = console() == null ? null : console().readPassword(known ? "token (Enter keeps the stored one): " : "token: ");
-        String token = typed != null ? new String(typed) : NodeOptions.tokenIn(CliContext.current().in().readNBytes(MAX_TOKEN_BYTES));
+        boolean known = Files.exists(directory.resolve("node"))
+                && Contexts.read(directory.resolve("node")).equals(address);
+        char[] typed = console() == null
+                ? null
+                : console().readPassword(known ? "token (Enter keeps the stored one): " : "token: ");
+        String token = typed != null
+                ? new String(typed)
+                : NodeOptions.tokenIn(CliContext.current().in().readNBytes(MAX_TOKEN_BYTES));
         if (token.isBlank() && !known) {
-            throw new CliException(CliException.USAGE, "login needs a token on standard input: an administrator creates one with 'stardust token create'");
+            throw new CliException(
+                    CliException.USAGE,
+                    "login needs a token on standard input: an administrator creates one with 'stardust token create'");
         }
         return token.isBlank() ? Contexts.read(directory.resolve("token")) : token.strip();
     }
@@ -148,7 +184,9 @@ final class LoginCommand implements Callable<Integer> {
     private static String pem(List<X509Certificate> certificates) throws GeneralSecurityException {
         StringBuilder text = new StringBuilder();
         for (X509Certificate certificate : certificates) {
-            text.append("-----BEGIN CERTIFICATE-----\n").append(Base64.getMimeEncoder().encodeToString(certificate.getEncoded())).append("\n-----END CERTIFICATE-----\n");
+            text.append("-----BEGIN CERTIFICATE-----\n")
+                    .append(Base64.getMimeEncoder().encodeToString(certificate.getEncoded()))
+                    .append("\n-----END CERTIFICATE-----\n");
         }
         return text.toString();
     }

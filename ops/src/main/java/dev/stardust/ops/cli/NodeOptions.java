@@ -1,10 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.List;
-import java.nio.charset.StandardCharsets;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
-import java.util.Optional;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.launch.NodeAddressFile;
@@ -16,11 +11,16 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
 /**
@@ -63,22 +63,30 @@ final class NodeOptions {
     }
 
     static boolean isSetByVariables() {
-        return Stream.of("STARDUST_NODE", "STARDUST_TOKEN_FILE", "STARDUST_DATA").anyMatch(name -> CliContext.current().variable(name) != null);
+        return Stream.of("STARDUST_NODE", "STARDUST_TOKEN_FILE", "STARDUST_DATA")
+                .anyMatch(name -> CliContext.current().variable(name) != null);
     }
 
     /** Returns the directory of the context that applies, if any. */
     private Optional<Path> context() {
-        return hasOptions() || isSetByVariables() ? Optional.empty() : Optional.of(Contexts.current()).filter(name -> !name.equals(Contexts.LOCAL)).map(Contexts::existing);
+        return hasOptions() || isSetByVariables()
+                ? Optional.empty()
+                : Optional.of(Contexts.current())
+                        .filter(name -> !name.equals(Contexts.LOCAL))
+                        .map(Contexts::existing);
     }
 
     /** Reads a token as editors and shells save it: with a byte order mark, or as UTF-16. */
     static String tokenIn(byte[] file) {
-        return new String(file, StandardCharsets.UTF_8).replaceAll("[\\x00\\uFEFF\\uFFFD]", "").strip();
+        return new String(file, StandardCharsets.UTF_8)
+                .replaceAll("[\\x00\\uFEFF\\uFFFD]", "")
+                .strip();
     }
 
     /** Whether commands without options use this node and token. */
     static boolean defaultsTo(String address, Path tokenFile) {
-        return (isSetByVariables() || Contexts.current().equals(Contexts.LOCAL)) && new NodeOptions().defaultNode().equals(address)
+        return (isSetByVariables() || Contexts.current().equals(Contexts.LOCAL))
+                && new NodeOptions().defaultNode().equals(address)
                 && defaultTokenFile().toAbsolutePath().normalize().equals(tokenFile.normalize());
     }
 
@@ -88,7 +96,9 @@ final class NodeOptions {
 
     /** Returns the options for another node of the same cluster. */
     NodeOptions at(String address) {
-        return context().map(directory -> ofContext(address, directory)).orElseGet(() -> new NodeOptions(address, tokenFile));
+        return context()
+                .map(directory -> ofContext(address, directory))
+                .orElseGet(() -> new NodeOptions(address, tokenFile));
     }
 
     private String defaultNode() {
@@ -104,7 +114,8 @@ final class NodeOptions {
     ApiClient client() {
         Optional<Path> context = context();
         if (context.isPresent()) {
-            return ofContext(Contexts.read(context.get().resolve("node")), context.get()).client();
+            return ofContext(Contexts.read(context.get().resolve("node")), context.get())
+                    .client();
         }
         String named = node != null ? node : defaultNode();
         boolean asked = named.startsWith(HTTPS);
@@ -123,9 +134,16 @@ final class NodeOptions {
             boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
             if (ofContext && Files.notExists(authority)) {
                 Path own = authority.resolveSibling(Contexts.OWN_CA);
-                return new ApiClient(address, token(), Files.exists(own) ? Trust.of(own) : Trust.systemAnd(List.of()), proxies, this::warn).verifyingName();
+                return new ApiClient(
+                                address,
+                                token(),
+                                Files.exists(own) ? Trust.of(own) : Trust.systemAnd(List.of()),
+                                proxies,
+                                this::warn)
+                        .verifyingName();
             }
-            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn).rereading(tokenSource());
+            return new ApiClient(address, token(), tls ? Trust.of(authority) : null, proxies, this::warn)
+                    .rereading(tokenSource());
         } catch (NoSuchFileException e) {
             throw new CliException(
                     CliException.REFUSED,
@@ -166,7 +184,7 @@ final class NodeOptions {
                 || tokenFile != null
                 || CliContext.current().variable("STARDUST_NODE") != null
                 || CliContext.current().variable("STARDUST_TOKEN_FILE") != null
-|| context().isPresent()
+                || context().isPresent()
                 || !Files.notExists(defaultTokenFile())
                 || listens();
     }

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli;
 
-import java.io.PrintWriter;
 import dev.stardust.ops.resource.Clusters;
+import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 
 /** Replaces one of the credentials that all hosts share. */
@@ -19,7 +19,9 @@ abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
     @Override
     void show(PrintWriter out, Clusters.Rotated rotated) {
         out.println(outcome(rotated));
-        rotated.waiting().forEach(host -> out.println(host + " did not respond: it keeps the earlier one until its node rejoins"));
+        rotated.waiting()
+                .forEach(host ->
+                        out.println(host + " did not respond: it keeps the earlier one until its node rejoins"));
     }
 
     @Command(
@@ -47,7 +49,7 @@ abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
             mixinStandardHelpOptions = true,
             description = {
                 "Replace the cluster's certificate authority.",
-                "VMs keep running. Clients on other machines must run 'stardust login' again, or copy authority.pem, within 30 days."
+                "VMs keep running. On other machines, run 'stardust login' again within 30 days. Other clients, such as curl and Prometheus, need the new authority.pem at once."
             },
             footer = "stardust cluster rotate-ca")
     static final class Authority extends RotateCommand {
@@ -58,7 +60,8 @@ abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
 
         @Override
         String outcome(Clusters.Rotated rotated) {
-            return "the cluster has a new certificate authority. On other machines, run within 30 days:\n  stardust login HOST --fingerprint " + rotated.fingerprint();
+            return "the cluster has a new certificate authority. Copy authority.pem to curl, Prometheus and similar clients now. For stardust on other machines, run within 30 days:\n  stardust login HOST --fingerprint "
+                    + rotated.fingerprint();
         }
     }
 }

@@ -481,9 +481,9 @@ final class RunCommand implements Callable<Integer> {
                     ? PublishedImages.pullToRun(client, word, bundle.trustedOnly(), err)
                     : ImagePull.ensure(client, word, err);
             name = name != null ? name : TokenCommand.withPrefix(client, ImageOptions.nameFor(image));
-if (client.hasNamedToken()) {
-network.leaveDefaultToNode(vm);
-}
+            if (client.hasNamedToken()) {
+                network.leaveDefaultToNode(vm);
+            }
             vm.put("image", image);
             vm.put("name", name);
             HostDirectoryPlacement.choose(client, vm);

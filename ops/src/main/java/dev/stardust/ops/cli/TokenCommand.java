@@ -1,24 +1,29 @@
 package dev.stardust.ops.cli;
 
-import java.util.stream.Stream;
 import dev.stardust.cluster.security.Grants;
-import java.util.concurrent.Callable;
+import dev.stardust.ops.resource.Tokens;
 import java.io.PrintWriter;
 import java.util.List;
-import dev.stardust.ops.resource.Tokens;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine.Model.CommandSpec;
 
 @Command(
         name = "token",
         mixinStandardHelpOptions = true,
         description = "Manage the API tokens of people and programs.",
         footer = "stardust token ls",
-        subcommands = {TokenCommand.Create.class, TokenCommand.Ls.class, TokenCommand.Revoke.class, RotateCommand.RootToken.class})
+        subcommands = {
+            TokenCommand.Create.class,
+            TokenCommand.Ls.class,
+            TokenCommand.Revoke.class,
+            RotateCommand.RootToken.class
+        })
 final class TokenCommand {
     private static final int MAX_NAME = 40;
 
@@ -28,7 +33,9 @@ final class TokenCommand {
         } catch (CliException e) {
             throw e.exitCode() != CliException.NOT_FOUND
                     ? e
-                    : new CliException(CliException.REFUSED, "the node at " + client.address() + " is too old for " + what + ": upgrade the node");
+                    : new CliException(
+                            CliException.REFUSED,
+                            "the node at " + client.address() + " is too old for " + what + ": upgrade the node");
         }
     }
 
@@ -43,7 +50,9 @@ final class TokenCommand {
     }
 
     private static String limits(Tokens.Token token) {
-        return ((token.prefix() == null ? "" : "--prefix " + token.prefix() + " ") + (token.grants() == null ? "" : token.grants().options())).strip();
+        return ((token.prefix() == null ? "" : "--prefix " + token.prefix() + " ")
+                        + (token.grants() == null ? "" : token.grants().options()))
+                .strip();
     }
 
     private static String expiry(Tokens.Token token) {
@@ -53,37 +62,64 @@ final class TokenCommand {
     @Command(
             name = "create",
             mixinStandardHelpOptions = true,
-            description = {"Create a token, and print it once.", "The cluster must use TLS. The --allow options apply to operators, and are repeatable."},
-            footer = {"stardust token create ann --role operator --prefix shop --allow-ports 8000-8099 --expires 90d", "stardust token create wall --role viewer"})
+            description = {
+                "Create a token, and print it once.",
+                "The cluster must use TLS. The --allow options apply to operators, and are repeatable."
+            },
+            footer = {
+                "stardust token create ann --role operator --prefix shop --allow-ports 8000-8099 --expires 90d",
+                "stardust token create wall --role viewer"
+            })
     static final class Create extends ResultCommand<Tokens.Created> {
         @Parameters(paramLabel = "NAME", description = "Name of the token, which the audit log shows.")
         private String name;
 
-        @Option(names = "--role", paramLabel = "ROLE", defaultValue = "viewer", description = "Give it the role viewer, operator or administrator (default: viewer).")
+        @Option(
+                names = "--role",
+                paramLabel = "ROLE",
+                defaultValue = "viewer",
+                description = "Give it the role viewer, operator or administrator (default: viewer).")
         private String role;
 
-        @Option(names = "--expires", paramLabel = "TIME", description = "Let it expire after this time, such as 12h or 90d (default: never).")
+        @Option(
+                names = "--expires",
+                paramLabel = "TIME",
+                description = "Let it expire after this time, such as 12h or 90d (default: never).")
         private String expires;
 
-        @Option(names = "--prefix", paramLabel = "TEXT", description = "Limit it to the deployments, VMs and other objects whose names start with TEXT.")
+        @Option(
+                names = "--prefix",
+                paramLabel = "TEXT",
+                description = "Limit it to the deployments, VMs and other objects whose names start with TEXT.")
         private String prefix;
 
-        @Option(names = "--allow-dir", paramLabel = "PATH", description = "Let its VMs use exactly this directory or file of a host.")
+        @Option(
+                names = "--allow-dir",
+                paramLabel = "PATH",
+                description = "Let its VMs use exactly this directory or file of a host.")
         private List<String> directories;
 
         @Option(names = "--allow-bridge", paramLabel = "NAME", description = "Let its VMs join this bridge.")
         private List<String> bridges;
 
-        @Option(names = "--allow-ports", paramLabel = "FIRST-LAST", description = "Let its VMs publish these host ports.")
+        @Option(
+                names = "--allow-ports",
+                paramLabel = "FIRST-LAST",
+                description = "Let its VMs publish these host ports.")
         private List<String> ports;
 
-        @Option(names = "--allow-registry", paramLabel = "HOST", description = "Let it pull from and push to this image registry, such as docker.io.")
+        @Option(
+                names = "--allow-registry",
+                paramLabel = "HOST",
+                description = "Let it pull from and push to this image registry, such as docker.io.")
         private List<String> registries;
 
         @Option(names = "--allow-containers", description = "Let it run containers, which share the host's kernel.")
         private boolean containers;
 
-        @Option(names = "--allow-nat", description = "Let its VMs use NAT, which reaches the host (default: they get a cluster network).")
+        @Option(
+                names = "--allow-nat",
+                description = "Let its VMs use NAT, which reaches the host (default: they get a cluster network).")
         private boolean nat;
 
         private String address;
@@ -92,18 +128,42 @@ final class TokenCommand {
         Tokens.Created fetch(ApiClient client) {
             requireSupport(client, "named tokens");
             address = client.address();
-            return client.ask(Tokens.CREATE, new Tokens.Create(name, role, expires == null ? null : Units.seconds("--expires", expires), prefix,
-                    new Grants(directories == null ? null : directories.stream().map(path -> path.replaceFirst("(?<=.)/+$", "")).toList(), bridges, ports, registries, containers, nat)));
+            return client.ask(
+                    Tokens.CREATE,
+                    new Tokens.Create(
+                            name,
+                            role,
+                            expires == null ? null : Units.seconds("--expires", expires),
+                            prefix,
+                            new Grants(
+                                    directories == null
+                                            ? null
+                                            : directories.stream()
+                                                    .map(path -> path.replaceFirst("(?<=.)/+$", ""))
+                                                    .toList(),
+                                    bridges,
+                                    ports,
+                                    registries,
+                                    containers,
+                                    nat)));
         }
 
         @Override
         void show(PrintWriter out, Tokens.Created created) {
-            CliContext.current().err().println("This token is shown only once. Its holder enters it after:\n  stardust login " + address + " --fingerprint " + created.fingerprint());
+            CliContext.current()
+                    .err()
+                    .println("This token is shown only once. Its holder enters it after:\n  stardust login " + address
+                            + " --fingerprint " + created.fingerprint());
             out.println(created.token());
         }
     }
 
-    @Command(name = "ls", aliases = "list", mixinStandardHelpOptions = true, description = "List the named tokens.", footer = "stardust token ls")
+    @Command(
+            name = "ls",
+            aliases = "list",
+            mixinStandardHelpOptions = true,
+            description = "List the named tokens.",
+            footer = "stardust token ls")
     static final class Ls extends ResultCommand<Tokens.Token[]> {
         @Override
         Tokens.Token[] fetch(ApiClient client) {
@@ -113,7 +173,14 @@ final class TokenCommand {
         @Override
         void show(PrintWriter out, Tokens.Token[] tokens) {
             TextTable table = new TextTable("NAME", "ROLE", "CREATED", "BY", "EXPIRES", "LIMITS");
-            Stream.of(tokens).forEach(token -> table.row(token.name(), token.role(), token.created(), token.createdBy(), expiry(token), limits(token)));
+            Stream.of(tokens)
+                    .forEach(token -> table.row(
+                            token.name(),
+                            token.role(),
+                            token.created(),
+                            token.createdBy(),
+                            expiry(token),
+                            limits(token)));
             table.print(out);
         }
     }
@@ -121,7 +188,10 @@ final class TokenCommand {
     @Command(
             name = "revoke",
             mixinStandardHelpOptions = true,
-            description = {"Revoke tokens on all hosts.", "Their sessions and streams end. Their VMs, and the tokens that they have created, stay."},
+            description = {
+                "Revoke tokens on all hosts.",
+                "Their sessions and streams end. Their VMs, and the tokens that they have created, stay."
+            },
             footer = "stardust token revoke ann")
     static final class Revoke implements Callable<Integer> {
         @Mixin
@@ -136,11 +206,16 @@ final class TokenCommand {
         @Override
         public Integer call() {
             ApiClient client = node.client();
-            return NameLoop.print(spec, names, name -> client.ask(Tokens.REVOKE, null, name).name());
+            return NameLoop.print(
+                    spec, names, name -> client.ask(Tokens.REVOKE, null, name).name());
         }
     }
 
-    @Command(name = "whoami", mixinStandardHelpOptions = true, description = "Show the name and the role of your token.", footer = "stardust whoami")
+    @Command(
+            name = "whoami",
+            mixinStandardHelpOptions = true,
+            description = "Show the name and the role of your token.",
+            footer = "stardust whoami")
     static final class Whoami extends ResultCommand<Tokens.Token> {
         private String address;
 
@@ -152,7 +227,8 @@ final class TokenCommand {
 
         @Override
         void show(PrintWriter out, Tokens.Token token) {
-            out.println("token:   " + token.name() + "\nrole:    " + token.role() + "\nnode:    " + address + "\nexpires: " + expiry(token));
+            out.println("token:   " + token.name() + "\nrole:    " + token.role() + "\nnode:    " + address
+                    + "\nexpires: " + expiry(token));
             if (!limits(token).isEmpty()) {
                 out.println("limits:  " + limits(token));
             }

@@ -1,6 +1,5 @@
 package dev.stardust.ops.demo;
 
-import java.nio.file.Files;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
@@ -13,6 +12,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,7 +121,9 @@ public final class LocalCluster implements AutoCloseable {
     /** A client of a node's API. */
     public ApiClient client(Member member) {
         try {
-            return new ApiClient(member.address() + ":" + member.portBase(), Files.readString(tokenFile).strip());
+            return new ApiClient(
+                    member.address() + ":" + member.portBase(),
+                    Files.readString(tokenFile).strip());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

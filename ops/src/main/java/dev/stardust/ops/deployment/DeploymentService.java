@@ -1,11 +1,11 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.api.Caller;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.member.Member;
@@ -94,7 +94,15 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
      */
     public CompletionStage<Plan> deploy(
             String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
-        return deploy(parse(text, revision), revision, plan, scaled, by, job.caller(), job::partial, UnaryOperator.identity());
+        return deploy(
+                parse(text, revision),
+                revision,
+                plan,
+                scaled,
+                by,
+                job.caller(),
+                job::partial,
+                UnaryOperator.identity());
     }
 
     private static DeploymentSpec parse(String text, Revision revision) {
@@ -111,12 +119,22 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
 
     /** Deploys a stored revision again, to roll back or to scale. */
     CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
-        return deploy(withoutCanary(revision), revision, null, scaled, "", job.caller(), job::partial, scaled.isEmpty() ? Resolved::forRollback : Resolved::withoutShrinking);
+        return deploy(
+                withoutCanary(revision),
+                revision,
+                null,
+                scaled,
+                "",
+                job.caller(),
+                job::partial,
+                scaled.isEmpty() ? Resolved::forRollback : Resolved::withoutShrinking);
     }
 
-    /** Deploys some VMs of the current revision again. They keep their disks. The caller has checked the rights. */
-    public CompletionStage<Plan> deployOnly(Revision revision, Set<String> vms, Consumer<Plan> progress) {
-        return deploy(withoutCanary(revision), revision, null, Set.of(), "", Caller.ADMINISTRATOR, progress, wanted -> wanted.only(vms));
+    /** Deploys some VMs of the current revision again. They keep their disks. */
+    public CompletionStage<Plan> deployOnly(
+            Revision revision, Set<String> vms, Caller caller, Consumer<Plan> progress) {
+        return deploy(
+                withoutCanary(revision), revision, null, Set.of(), "", caller, progress, wanted -> wanted.only(vms));
     }
 
     /** Starts the VMs of the current revision as they are. A request that scales every entry to its present size does that. */
@@ -130,7 +148,8 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
                 revision,
                 null,
                 entries,
-                "", job.caller(),
+                "",
+                job.caller(),
                 job::partial,
                 Resolved::withoutShrinking);
     }

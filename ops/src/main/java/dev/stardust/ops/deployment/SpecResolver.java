@@ -79,10 +79,11 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
     }
 
     /** @param host the host for all VMs, or empty; a VM with host directories then runs on this node's host */
-    CompletionStage<Resolved> resolved(DeploymentSpec spec, String deployment, String host, SnapshotEntry moment, Caller caller) {
+    CompletionStage<Resolved> resolved(
+            DeploymentSpec spec, String deployment, String host, SnapshotEntry moment, Caller caller) {
         if (!deployment.isEmpty()) {
-caller.requireCovered("deployment name", deployment);
-}
+            caller.requireCovered("deployment name", deployment);
+        }
         Member member = node.get();
         return member.catalog()
                 .current()

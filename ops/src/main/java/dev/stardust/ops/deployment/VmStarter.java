@@ -1,11 +1,10 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.access.SpecRights;
-import dev.stardust.vm.spec.DeployOverrides;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.access.SpecRights;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.member.Member;
@@ -23,6 +22,7 @@ import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
@@ -77,7 +77,8 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
     }
 
     private CompletionStage<Plan> run(ObjectNode vm, String host, boolean passes, SnapshotEntry moment, Job job) {
-        DeploymentSpec spec = SpecParser.parseOne(vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
+        DeploymentSpec spec = SpecParser.parseOne(
+                vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(
                     ErrorCode.USAGE,

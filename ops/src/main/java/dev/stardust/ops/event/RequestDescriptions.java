@@ -1,6 +1,5 @@
 package dev.stardust.ops.event;
 
-import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
@@ -20,6 +19,7 @@ import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Tiers;
+import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
@@ -38,10 +38,10 @@ public final class RequestDescriptions {
             Map.entry(Bundles.RUN, "run a VM from a bundle"),
             Map.entry(Bundles.IMPORT, "import a snapshot from a bundle"),
             Map.entry(Clusters.TOKEN, "create a join token"),
-Map.entry(Clusters.REQUIRE_HOST_KEYS, "require host keys"),
-Map.entry(Clusters.ROTATE, "rotate the root token or the certificate authority"),
-Map.entry(Tokens.CREATE, "create a token"),
-Map.entry(Tokens.REVOKE, "revoke token %s"),
+            Map.entry(Clusters.REQUIRE_HOST_KEYS, "require host keys"),
+            Map.entry(Clusters.ROTATE, "rotate the root token or the certificate authority"),
+            Map.entry(Tokens.CREATE, "create a token"),
+            Map.entry(Tokens.REVOKE, "revoke token %s"),
             Map.entry(Clusters.SECURE, "switch the cluster to TLS"),
             Map.entry(Clusters.RECOVER, "recover the cluster state, or preview the recovery"),
             Map.entry(Clusters.RESET_KEY, "reset the cluster key"),

@@ -91,7 +91,9 @@ public record ImageImports(Settings settings, UploadStore uploads, Supplier<Memb
         try (TempDirectory work = TempDirectory.create(settings)) {
             LayerChoice choice = chosen != null
                     ? chosen
-                    : LayeredImport.accepts(file) ? LayerChoice.of(boot, picture, chunks, job.caller()) : LayerChoice.FLAT;
+                    : LayeredImport.accepts(file)
+                            ? LayerChoice.of(boot, picture, chunks, job.caller())
+                            : LayerChoice.FLAT;
             String whyFlat = choice.whyFlat();
             if (choice.known() != null) {
                 Optional<LayeredImport> image =

@@ -1,9 +1,9 @@
 package dev.stardust.ops.image;
 
-import dev.stardust.ops.api.Caller;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.KnownLayers;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;

@@ -141,7 +141,10 @@ public final class RegistryPuller {
                     ? LayerChoice.FLAT
                     : LayerChoice.of(starts, picture, member.chunks().tier(), job.caller());
             // The shared cache would hand out a layer for its digest.
-            image.fetch(job.caller().isAdministrator() ? layers() : new LayerCache(layout.resolveSibling("layers")), choice.known(), job::progress);
+            image.fetch(
+                    job.caller().isAdministrator() ? layers() : new LayerCache(layout.resolveSibling("layers")),
+                    choice.known(),
+                    job::progress);
             stored = images.store(layout, reference.toString(), starts, choice, picture, job);
         } finally {
             layers().trim();

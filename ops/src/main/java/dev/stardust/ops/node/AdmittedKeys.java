@@ -1,19 +1,19 @@
 package dev.stardust.ops.node;
 
-import java.util.TreeMap;
 import dev.stardust.chunk.file.SealedJson;
-import java.nio.file.Files;
-import java.util.Map;
+import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.RegistryState;
-import java.util.Optional;
-import java.io.IOException;
-import java.util.Set;
-import java.util.function.Consumer;
-import java.nio.file.Path;
-import java.util.Comparator;
 import dev.stardust.ops.resource.Clusters.Admitted;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.cluster.registry.Entry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * This node's copy of the list of admitted host keys. It is kept in a file, because the node needs it before it can
@@ -25,7 +25,8 @@ final class AdmittedKeys {
 
     private static final String KIND = "stardust-admitted-keys";
     private static final int VERSION = 1;
-    private static final Comparator<Admitted> NEWEST = Comparator.comparingLong(Admitted::generation).thenComparingLong(Admitted::revision);
+    private static final Comparator<Admitted> NEWEST =
+            Comparator.comparingLong(Admitted::generation).thenComparingLong(Admitted::revision);
 
     private final Path file;
     private final Consumer<Set<String>> listener;
@@ -49,29 +50,41 @@ final class AdmittedKeys {
     }
 
     static boolean isRemoved(RegistryState state, String key) {
-        return hostOf(state, key).filter(host -> state.get(Kind.REMOVED.key(host)).isPresent()).isPresent();
+        return hostOf(state, key)
+                .filter(host -> state.get(Kind.REMOVED.key(host)).isPresent())
+                .isPresent();
     }
 
     /** Returns the host of each key that no removal has shut out. */
     static Map<String, String> keysIn(RegistryState state) {
         Map<String, String> hosts = new TreeMap<>();
-        state.under(Kind.ADMITTED_KEYS.key("")).forEach(entry -> hosts.put(entry.key().substring(Kind.ADMITTED_KEYS.key("").length()), entry.value()));
+        state.under(Kind.ADMITTED_KEYS.key(""))
+                .forEach(entry -> hosts.put(
+                        entry.key().substring(Kind.ADMITTED_KEYS.key("").length()), entry.value()));
         hosts.keySet().removeIf(key -> key.equals(REQUIRED) || isRemoved(state, key));
         return hosts;
     }
 
-    void update(long generation, RegistryState state) throws IOException {
+    /** @param current whether the node has a majority, so that its state overrules what a single peer has claimed */
+    void update(long generation, RegistryState state, boolean current) throws IOException {
         if (hostOf(state, REQUIRED).isPresent()) {
-            update(new Admitted(generation, state.revision(), keysIn(state)));
+            update(new Admitted(generation, state.revision(), keysIn(state)), current);
         }
     }
 
-    /** Adopts a list, which may be null, unless this one is newer. It takes effect even if it cannot be stored. */
-    synchronized void update(Admitted other) throws IOException {
+    /** Adopts a list, which may be null, unless this one is newer. */
+    void update(Admitted other) throws IOException {
+        update(other, false);
+    }
+
+    /** The list takes effect even if it cannot be stored. */
+    private synchronized void update(Admitted other, boolean overrules) throws IOException {
         Admitted before = list;
-        if (other != null && (before == null || NEWEST.compare(other, before) > 0)) {
+        if (other != null && (overrules || before == null || NEWEST.compare(other, before) > 0)) {
             list = other;
-            if (before == null || before.generation() != other.generation() || !before.hosts().equals(other.hosts())) {
+            if (before == null
+                    || before.generation() != other.generation()
+                    || !before.hosts().equals(other.hosts())) {
                 listener.accept(other.hosts().keySet());
                 SealedJson.write(file, KIND, VERSION, other);
             }

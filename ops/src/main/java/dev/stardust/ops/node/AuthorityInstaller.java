@@ -4,16 +4,12 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
-import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Clusters;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

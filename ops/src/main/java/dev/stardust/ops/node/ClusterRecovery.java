@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
@@ -137,7 +137,12 @@ final class ClusterRecovery implements AutoCloseable {
                         .filter(member -> !member.isCutOff() && member.tlsStage() == stage)
                         .isPresent(),
                 state.get(Kind.REMOVED.key(asker)).isPresent(),
-                stage.label(), keys.credentials() == null ? null : JoinToken.of(keys.authority(), Instant.EPOCH).authority(), keys.serial(), keys.admitted.list().orElse(null));
+                stage.label(),
+                keys.credentials() == null
+                        ? null
+                        : JoinToken.of(keys.authority(), Instant.EPOCH).authority(),
+                keys.serial(),
+                keys.admitted.list().orElse(null));
     }
 
     Clusters.Backup backup() {
@@ -214,7 +219,8 @@ final class ClusterRecovery implements AutoCloseable {
                 .forEach((id, address) -> others.merge(id, address, (own, then) -> knowsBetter ? own : then));
         List<Peers.Peer> living = peers.responding(others);
         if (living.stream().anyMatch(peer -> peer.standing().removed())) {
-            throw new ClusterException(ErrorCode.REFUSED, "cannot recover on this host: it was removed from the cluster");
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "cannot recover on this host: it was removed from the cluster");
         }
         requireNoOlder(others, living, savedPicture);
         if (request.backup() == null) {
@@ -231,8 +237,9 @@ final class ClusterRecovery implements AutoCloseable {
         living.forEach(peer -> hosts.add(peer.host()));
         long generation = ahead.map(peer -> peer.standing().generation()).orElse(self.generation());
         StateEntries entries = (request.backup() == null
-                ? newest
-                : restored(saved, newest, isLater(newest.revision(), generation, source), hosts)).withAdmitted(keys.admitted.list().orElse(null));
+                        ? newest
+                        : restored(saved, newest, isLater(newest.revision(), generation, source), hosts))
+                .withAdmitted(keys.admitted.list().orElse(null));
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
             recreateCluster(

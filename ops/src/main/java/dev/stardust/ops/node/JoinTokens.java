@@ -1,26 +1,26 @@
 package dev.stardust.ops.node;
 
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.JoinTokenEntry;
-import java.util.ArrayList;
-import java.util.stream.Collectors;
-import java.util.List;
-import dev.stardust.vm.catalog.HostEntry;
-import java.time.Instant;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.function.Function;
-import dev.stardust.cluster.security.JoinToken;
-import java.io.IOException;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.JoinTokenEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Creates join tokens, and exchanges them for the cluster's credentials. Calls block. */
 record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
@@ -38,11 +38,13 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
         }
         int life = Objects.requireNonNullElse(request.seconds(), DEFAULT_LIFE_S);
         if (life < 1 || life > MAX_LIFE_S) {
-            throw new ClusterException(ErrorCode.USAGE, "the lifetime of a join token must be from 1 second to 30 days");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the lifetime of a join token must be from 1 second to 30 days");
         }
         Instant now = Instant.now();
         if (request.uses() == null && keys.admitted.list().isEmpty()) {
-            return new Clusters.Token(JoinToken.of(authority(), now.plusSeconds(life)).text());
+            return new Clusters.Token(
+                    JoinToken.of(authority(), now.plusSeconds(life)).text());
         }
         int uses = Objects.requireNonNullElse(request.uses(), 1);
         if (uses < 1 || uses > MAX_USES) {
@@ -56,7 +58,9 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
                     .map(stored -> Kind.JOIN_TOKENS.delete(stored.getKey()))
                     .collect(Collectors.toCollection(ArrayList::new));
             if (picture.all(Kind.JOIN_TOKENS).size() - ops.size() >= MAX_STORED) {
-                throw new ClusterException(ErrorCode.REFUSED, "the cluster has " + MAX_STORED + " join tokens, which is the limit: wait until some expire");
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "the cluster has " + MAX_STORED + " join tokens, which is the limit: wait until some expire");
             }
             ops.add(Kind.JOIN_TOKENS.put(token.id(), new JoinTokenEntry(token.untilS(), uses, List.of())));
             return new Change<>(List.of(), ops, null);
@@ -72,34 +76,52 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
         } else if (!stored) {
             throw invalid(); // Anybody can send this request, so it must not cause a transaction.
         } else {
-            change("using a join token", picture -> use(picture, token, Objects.requireNonNullElse(request.hostKey(), "")));
+            change(
+                    "using a join token",
+                    picture -> use(picture, token, Objects.requireNonNullElse(request.hostKey(), "")));
             session.member().catalog().current().toCompletableFuture().join();
             sync.run();
         }
-        return new Clusters.Keys(authority().secretText(), keys.token(), keys.admitted.list().orElse(null));
+        return new Clusters.Keys(
+                authority().secretText(), keys.token(), keys.admitted.list().orElse(null));
     }
 
-    /** A node that repeats a failed join does not use the token again. */
+    /** A node that repeats a failed join does not use the token again. Once it has joined, its key is public and proves nothing. */
     private Change<Void> use(Picture picture, JoinToken token, String key) {
         JoinTokenEntry entry = picture.find(Kind.JOIN_TOKENS, token.id()).orElseThrow(JoinTokens::invalid);
-        boolean again = !key.isEmpty() && entry.usedBy().contains(key);
-        if (entry.untilS() <= Instant.now().getEpochSecond() || (!again && entry.usedBy().size() >= entry.uses())) {
+        boolean again = !key.isEmpty()
+                && entry.usedBy().contains(key)
+                && picture.find(Kind.ADMITTED_KEYS, key).orElse("").isEmpty();
+        if (entry.untilS() <= Instant.now().getEpochSecond()
+                || (!again && entry.usedBy().size() >= entry.uses())) {
             throw invalid();
         }
-        boolean required = picture.find(Kind.ADMITTED_KEYS, AdmittedKeys.REQUIRED).isPresent();
+        boolean required =
+                picture.find(Kind.ADMITTED_KEYS, AdmittedKeys.REQUIRED).isPresent();
         if (!key.matches(required ? "[0-9a-f]{64}" : "([0-9a-f]{64})?")) {
-            throw new ClusterException(ErrorCode.REFUSED, "this cluster requires a host key, which the joining node lacks: upgrade Stardust on that host");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this cluster requires a host key, which the joining node lacks: upgrade Stardust on that host");
         }
         if (AdmittedKeys.isRemoved(session.state(), key)) {
-            throw new ClusterException(ErrorCode.REFUSED, "this host was removed from the cluster: start its node with an empty data directory");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this host was removed from the cluster: start its node with an empty data directory");
         }
         List<Op> ops = new ArrayList<>();
         if (!again) {
-            ops.add(Kind.JOIN_TOKENS.put(token.id(), new JoinTokenEntry(entry.untilS(), entry.uses(), Stream.concat(entry.usedBy().stream(), Stream.of(key)).toList())));
+            ops.add(Kind.JOIN_TOKENS.put(
+                    token.id(),
+                    new JoinTokenEntry(
+                            entry.untilS(),
+                            entry.uses(),
+                            Stream.concat(entry.usedBy().stream(), Stream.of(key))
+                                    .toList())));
         }
         if (required && picture.find(Kind.ADMITTED_KEYS, key).orElse("").isEmpty()) {
             String lease = "enrol-" + key;
-            ops.addAll(List.of(new Op.LeaseRenew(lease, JOINING_MS), new Op.Put(Kind.ADMITTED_KEYS.key(key), "", lease)));
+            ops.addAll(
+                    List.of(new Op.LeaseRenew(lease, JOINING_MS), new Op.Put(Kind.ADMITTED_KEYS.key(key), "", lease)));
         }
         return new Change<>(List.of(picture.unchanged(Kind.JOIN_TOKENS, token.id())), ops, null);
     }
@@ -109,7 +131,8 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     }
 
     private static ClusterException invalid() {
-        return new ClusterException(ErrorCode.REFUSED,
+        return new ClusterException(
+                ErrorCode.REFUSED,
                 "the join token is used up, has expired or belongs to another cluster: run 'stardust cluster token' on a cluster member to get a new one");
     }
 
@@ -117,7 +140,9 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     private Authority authority() {
         Authority authority = keys.authority();
         if (keys.stage().takesPlainText()) {
-            throw new ClusterException(ErrorCode.REFUSED, "no host can join while the cluster is half switched to TLS: finish 'stardust cluster secure' first");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "no host can join while the cluster is half switched to TLS: finish 'stardust cluster secure' first");
         }
         return authority;
     }
@@ -126,7 +151,8 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     void fetch(String member, String token) throws IOException {
         JoinToken read = JoinToken.parse(token);
         Clusters.Token request = new Clusters.Token(read.text(), keys.hostKey().fingerprint());
-        Clusters.Keys given = JoinClient.relayingErrors(() -> new ApiClient(member, "", read.trust()).ask(Clusters.ENROL, request));
+        Clusters.Keys given =
+                JoinClient.relayingErrors(() -> new ApiClient(member, "", read.trust()).ask(Clusters.ENROL, request));
         keys.admitted.clear();
         keys.admitted.update(given.admitted());
         keys.adopt(Authority.parse(given.authority()));

@@ -1,29 +1,29 @@
 package dev.stardust.ops.node;
 
-import java.util.TreeMap;
-import java.util.stream.Stream;
-import dev.stardust.cluster.security.Authority;
-import java.time.Instant;
-import java.util.ArrayList;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Collectors;
-import java.util.Map;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.ops.access.TokenService;
-import java.util.function.Predicate;
-import dev.stardust.vm.catalog.CredentialsEntry;
-import java.util.List;
-import java.io.IOException;
-import dev.stardust.cluster.retry.RetryPolicy;
-import java.time.Duration;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.ops.access.TokenService;
+import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.vm.catalog.CredentialsEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Switches a cluster to host keys, and rotates its root token and its CA. Calls block. */
 record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
@@ -38,16 +38,27 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
         TokenService.requireTls(member, picture, "host keys");
         picture.requireLevel(HostEntry.TEAM_LEVEL);
         HOSTS.await(() -> withoutKey(member.catalog().now()).stream().noneMatch(picture.living()::contains));
-        Picture switched = member.catalog().change("requiring host keys", KeyChanges::require).toCompletableFuture().join();
+        Picture switched = member.catalog()
+                .change("requiring host keys", KeyChanges::require)
+                .toCompletableFuture()
+                .join();
         member.catalog().current().toCompletableFuture().join();
         sync.run();
         List<String> waiting = lagging(switched, standing -> standing.admitted() != null);
-        return new Clusters.Secured(switched.hosts().keySet().stream().map(switched::hostName).filter(host -> !waiting.contains(host)).toList(), waiting);
+        return new Clusters.Secured(
+                switched.hosts().keySet().stream()
+                        .map(switched::hostName)
+                        .filter(host -> !waiting.contains(host))
+                        .toList(),
+                waiting);
     }
 
     private static List<String> withoutKey(Picture picture) {
-        Map<String, Long> counts = picture.all(Kind.ADMITTED_KEYS).values().stream().collect(Collectors.groupingBy(host -> host, Collectors.counting()));
-        return picture.hosts().keySet().stream().filter(host -> counts.getOrDefault(host, 0L) != 1).toList();
+        Map<String, Long> counts = picture.all(Kind.ADMITTED_KEYS).values().stream()
+                .collect(Collectors.groupingBy(host -> host, Collectors.counting()));
+        return picture.hosts().keySet().stream()
+                .filter(host -> counts.getOrDefault(host, 0L) != 1)
+                .toList();
     }
 
     /** Until now, anybody with the CA could add a key. */
@@ -56,10 +67,14 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
             return new Change<>(List.of(), List.of(), picture);
         }
         withoutKey(picture).stream().findFirst().map(picture::hostName).ifPresent(host -> {
-            throw new ClusterException(ErrorCode.REFUSED, "host " + host + " has not registered its key: start its node, or remove it with 'stardust node rm " + host + "'");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "host " + host + " has not registered its key: start its node, or remove it with 'stardust node rm "
+                            + host + "'");
         });
         List<Op> ops = picture.all(Kind.ADMITTED_KEYS).entrySet().stream()
-                .filter(key -> !picture.hosts().containsKey(key.getValue()) && picture.find(Kind.REMOVED, key.getValue()).isEmpty())
+                .filter(key -> !picture.hosts().containsKey(key.getValue())
+                        && picture.find(Kind.REMOVED, key.getValue()).isEmpty())
                 .map(key -> Kind.ADMITTED_KEYS.delete(key.getKey()))
                 .collect(Collectors.toCollection(ArrayList::new));
         ops.add(Kind.ADMITTED_KEYS.put(AdmittedKeys.REQUIRED, ""));
@@ -74,30 +89,44 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
         member.catalog().current().toCompletableFuture().join();
         sync.run();
         if (request.authority() && keys.admitted.list().isEmpty()) {
-            throw new ClusterException(ErrorCode.REFUSED,
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
                     "the nodes still rely on the certificate authority to trust each other: run 'stardust cluster secure --host-keys' first");
         }
         CredentialsEntry own = keys.current();
         Instant now = Instant.now();
         long serial = Math.max(own.serial() + 1, now.toEpochMilli());
-        Authority authority = request.authority() ? Authority.make(session.identity().cluster() + " " + serial, now) : null;
-        CredentialsEntry next = new CredentialsEntry(serial, request.token() ? TokenFile.random() : own.token(),
+        Authority authority =
+                request.authority() ? Authority.make(session.identity().cluster() + " " + serial, now) : null;
+        CredentialsEntry next = new CredentialsEntry(
+                serial,
+                request.token() ? TokenFile.random() : own.token(),
                 authority == null ? own.authority() : authority.secretText(),
                 authority == null ? own.crossSigned() : keys.authority().crossSign(authority, now, GRACE));
-        member.catalog().change("rotating the credentials", picture -> store(picture, own.serial(), next)).toCompletableFuture().join();
+        member.catalog()
+                .change("rotating the credentials", picture -> store(picture, own.serial(), next))
+                .toCompletableFuture()
+                .join();
         keys.rotate(next);
-        return new Clusters.Rotated(keys.credentials() == null ? null : keys.authority().fingerprint(),
+        return new Clusters.Rotated(
+                keys.credentials() == null ? null : keys.authority().fingerprint(),
                 lagging(member.catalog().now(), standing -> standing.credentials() >= serial));
     }
 
     /** Whoever had the earlier credentials could create join tokens. */
     private static Change<Void> store(Picture picture, long replaced, CredentialsEntry next) {
         picture.requireLevel(HostEntry.TEAM_LEVEL);
-        if (picture.find(Kind.CREDENTIALS, CredentialsEntry.NAME).filter(other -> other.serial() > replaced && !other.equals(next)).isPresent()) {
+        if (picture.find(Kind.CREDENTIALS, CredentialsEntry.NAME)
+                .filter(other -> other.serial() > replaced && !other.equals(next))
+                .isPresent()) {
             throw new ClusterException(ErrorCode.CONFLICT, "another rotation has just happened: run the command again");
         }
-        return new Change<>(List.of(picture.unchanged(Kind.CREDENTIALS, CredentialsEntry.NAME)),
-                Stream.concat(Stream.of(Kind.CREDENTIALS.put(CredentialsEntry.NAME, next)), picture.all(Kind.JOIN_TOKENS).keySet().stream().map(Kind.JOIN_TOKENS::delete)).toList(),
+        return new Change<>(
+                List.of(picture.unchanged(Kind.CREDENTIALS, CredentialsEntry.NAME)),
+                Stream.concat(
+                                Stream.of(Kind.CREDENTIALS.put(CredentialsEntry.NAME, next)),
+                                picture.all(Kind.JOIN_TOKENS).keySet().stream().map(Kind.JOIN_TOKENS::delete))
+                        .toList(),
                 null);
     }
 
@@ -108,7 +137,9 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
         HOSTS.await(() -> {
             Map<String, String> living = new TreeMap<>(open);
             living.keySet().retainAll(session.member().catalog().now().living());
-            peers.responding(living).stream().filter(peer -> hasChanged.test(peer.standing())).forEach(peer -> open.remove(peer.host()));
+            peers.responding(living).stream()
+                    .filter(peer -> hasChanged.test(peer.standing()))
+                    .forEach(peer -> open.remove(peer.host()));
             return open.keySet().stream().noneMatch(living::containsKey);
         });
         return open.keySet().stream().map(picture::hostName).toList();

@@ -1,27 +1,27 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.membership.HostDirectory;
-import java.util.UUID;
-import dev.stardust.cluster.registry.Txn;
-import java.util.stream.Stream;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.CredentialsEntry;
-import java.util.Optional;
-import dev.stardust.ops.member.FileWork;
-import java.util.HashMap;
 import dev.stardust.cluster.background.Background;
-import java.util.concurrent.TimeUnit;
-import java.util.List;
-import java.io.IOException;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.cluster.registry.RegistryState;
-import java.util.Map;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.membership.HostDirectory;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.CredentialsEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** Keeps a node's keys and the cluster state in step: its own host key, the admitted keys, the root token and the CA. */
 final class KeySync implements AutoCloseable {
@@ -54,7 +54,7 @@ final class KeySync implements AutoCloseable {
         if (state == null || (state.equals(adopted) && leftNs.isEmpty())) {
             return null;
         }
-        keys.admitted.update(generation, state);
+        keys.admitted.update(generation, state, !member.isCutOff());
         Optional<CredentialsEntry> carried = member.catalog().now().find(Kind.CREDENTIALS, CredentialsEntry.NAME);
         if (carried.isPresent()) {
             keys.rotate(carried.get());
@@ -65,13 +65,19 @@ final class KeySync implements AutoCloseable {
             ops.add(Kind.CREDENTIALS.put(CredentialsEntry.NAME, keys.current()));
         }
         // The garbage collector of an older node refuses to run while it finds unknown keys.
-        if (keys.credentials() != null && (keys.admitted.list().isPresent() || member.catalog().now().allHaveLevel(HostEntry.TEAM_LEVEL))) {
+        if (keys.credentials() != null
+                && (keys.admitted.list().isPresent() || member.catalog().now().allHaveLevel(HostEntry.TEAM_LEVEL))) {
             ops.addAll(keyChanges(member, state));
         }
         adopted = ops.isEmpty() ? state : null;
         if (!ops.isEmpty() && writing.isDone() && !member.isCutOff()) {
-            List<Compare> unchanged = Stream.of(Kind.CREDENTIALS.key(CredentialsEntry.NAME), Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED)).map(state::unchanged).toList();
-            writing = member.registry().commit(new Txn(UUID.randomUUID().toString(), unchanged, ops)).toCompletableFuture();
+            List<Compare> unchanged = Stream.of(
+                            Kind.CREDENTIALS.key(CredentialsEntry.NAME), Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED))
+                    .map(state::unchanged)
+                    .toList();
+            writing = member.registry()
+                    .commit(new Txn(UUID.randomUUID().toString(), unchanged, ops))
+                    .toCompletableFuture();
         }
         return null;
     }
@@ -82,13 +88,19 @@ final class KeySync implements AutoCloseable {
         String own = keys.hostKey().fingerprint();
         Map<String, String> hosts = AdmittedKeys.keysIn(state);
         List<Op> ops = new ArrayList<>();
-        if (!self.equals(hosts.get(own)) && state.get(Kind.HOSTS.key(self)).isPresent() && !AdmittedKeys.isRemoved(state, own)) {
+        if (!self.equals(hosts.get(own))
+                && state.get(Kind.HOSTS.key(self)).isPresent()
+                && !AdmittedKeys.isRemoved(state, own)) {
             ops.add(Kind.ADMITTED_KEYS.put(own, self));
         }
         leftNs.keySet().retainAll(hosts.keySet());
         hosts.forEach((key, host) -> {
-            boolean left = state.get(HostDirectory.FORMER + host).isPresent() && state.get(Kind.HOSTS.key(host)).isEmpty();
-            if ((host.equals(self) && !key.equals(own)) || (left && System.nanoTime() - leftNs.computeIfAbsent(key, first -> System.nanoTime()) > LEAVE_NS)) {
+            boolean left = state.get(HostDirectory.FORMER + host).isPresent()
+                    && state.get(Kind.HOSTS.key(host)).isEmpty();
+            if ((host.equals(self) && !key.equals(own))
+                    || (left
+                            && System.nanoTime() - leftNs.computeIfAbsent(key, first -> System.nanoTime())
+                                    > LEAVE_NS)) {
                 ops.add(Kind.ADMITTED_KEYS.delete(key));
             }
         });

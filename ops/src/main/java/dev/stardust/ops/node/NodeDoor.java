@@ -1,23 +1,23 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.ApiTls;
-import java.util.Objects;
-import dev.stardust.cluster.security.Trust;
-import dev.stardust.ops.access.ClusterAccess;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.io.IOException;
-import dev.stardust.ops.api.Caller;
-import java.util.Optional;
-import java.security.cert.X509Certificate;
-import dev.stardust.ops.access.AuditLog;
-import javax.net.ssl.SSLContext;
-import dev.stardust.ops.api.AccessControl;
+import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.OwnCertificate;
+import dev.stardust.cluster.security.Trust;
+import dev.stardust.ops.access.AuditLog;
+import dev.stardust.ops.access.ClusterAccess;
+import dev.stardust.ops.api.AccessControl;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Door;
 import dev.stardust.ops.member.Settings;
-import dev.stardust.cluster.security.Credentials;
+import java.io.IOException;
+import java.security.cert.X509Certificate;
+import java.util.Objects;
+import java.util.Optional;
+import javax.net.ssl.SSLContext;
 
 /** The authentication settings of this node's HTTP API. */
 final class NodeDoor implements Door {
@@ -33,7 +33,8 @@ final class NodeDoor implements Door {
         this.settings = settings;
         this.keys = keys;
         this.session = session;
-        own = new OwnCertificate(settings.data().resolve("api-certificate.pem"), settings.data().resolve("api-key.pem"));
+        own = new OwnCertificate(
+                settings.data().resolve("api-certificate.pem"), settings.data().resolve("api-key.pem"));
         try {
             own.validate();
         } catch (IOException e) {
@@ -49,9 +50,14 @@ final class NodeDoor implements Door {
                 return Caller.NODE;
             }
             throw AdmittedKeys.isRemoved(session.state(), key)
-                    ? ClusterException.detailed(ErrorCode.REFUSED, "this host was removed from the cluster", ErrorDetail.Kind.HOST_REMOVED.detail())
-                    : ClusterException.detailed(ErrorCode.REFUSED,
-                            "the cluster has not admitted this host's key: join with a token from 'stardust cluster token'", ErrorDetail.Kind.FORBIDDEN.detail());
+                    ? ClusterException.detailed(
+                            ErrorCode.REFUSED,
+                            "this host was removed from the cluster",
+                            ErrorDetail.Kind.HOST_REMOVED.detail())
+                    : ClusterException.detailed(
+                            ErrorCode.REFUSED,
+                            "the cluster has not admitted this host's key: join with a token from 'stardust cluster token'",
+                            ErrorDetail.Kind.FORBIDDEN.detail());
         });
     }
 

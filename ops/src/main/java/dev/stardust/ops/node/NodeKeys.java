@@ -1,34 +1,31 @@
 package dev.stardust.ops.node;
 
-import java.security.MessageDigest;
-import java.util.Objects;
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.CredentialsEntry;
-import java.security.cert.X509Certificate;
-import java.util.Set;
-import dev.stardust.cluster.security.HostKey;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.HostKey;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
-import dev.stardust.ops.api.Door;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.vm.catalog.CredentialsEntry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
 import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
-import javax.net.ssl.SSLContext;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -144,10 +141,16 @@ final class NodeKeys {
     private X509Certificate crossSigned(Authority authority) throws IOException {
         Path file = settings.data().resolve(CROSS_FILE);
         try {
-            X509Certificate signed = Files.exists(file) ? Trust.certificates(file).get(0) : null;
-            return signed != null && signed.getPublicKey().equals(authority.certificate().getPublicKey()) ? signed : null;
+            X509Certificate signed =
+                    Files.exists(file) ? Trust.certificates(file).get(0) : null;
+            return signed != null
+                            && signed.getPublicKey()
+                                    .equals(authority.certificate().getPublicKey())
+                    ? signed
+                    : null;
         } catch (CertificateException e) {
-            throw new ClusterException(ErrorCode.REFUSED, file + " is damaged: copy it from another node, or delete it");
+            throw new ClusterException(
+                    ErrorCode.REFUSED, file + " is damaged: copy it from another node, or delete it");
         }
     }
 
@@ -161,16 +164,21 @@ final class NodeKeys {
             hostKey = hostKey == null ? HostKey.parse(Files.readString(file)) : hostKey;
             return hostKey;
         } catch (IOException e) {
-            throw new ClusterException(ErrorCode.REFUSED, "this host's key in " + file + " is missing or damaged. "
-                    + (admitted.list().isEmpty() ? "Delete the file to get a new key"
-                            : "Restore the file, or remove the host with 'stardust node rm' and join with an empty data directory"));
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this host's key in " + file + " is missing or damaged. "
+                            + (admitted.list().isEmpty()
+                                    ? "Delete the file to get a new key"
+                                    : "Restore the file, or remove the host with 'stardust node rm' and join with an empty data directory"));
         }
     }
 
     /** A damaged file counts as no rotation, so the node adopts the cluster's credentials again. */
     private long readSerial() throws IOException {
         Path file = settings.data().resolve(SERIAL_FILE);
-        String text = Files.exists(file) ? Files.readString(file, StandardCharsets.ISO_8859_1).strip() : "";
+        String text = Files.exists(file)
+                ? Files.readString(file, StandardCharsets.ISO_8859_1).strip()
+                : "";
         return text.matches("[0-9]{1,18}") ? Long.parseLong(text) : 0;
     }
 
@@ -181,7 +189,10 @@ final class NodeKeys {
     /** Returns this node's credentials, as the cluster state carries them. */
     synchronized CredentialsEntry current() throws IOException {
         boolean rotated = credentials != null && crossSigned(credentials.authority()) != null;
-        return new CredentialsEntry(serial, token, rotated ? credentials.authority().secretText() : null,
+        return new CredentialsEntry(
+                serial,
+                token,
+                rotated ? credentials.authority().secretText() : null,
                 rotated ? Files.readString(settings.data().resolve(CROSS_FILE)) : null);
     }
 
@@ -297,7 +308,9 @@ final class NodeKeys {
     }
 
     boolean isRootToken(String given) {
-        return Stream.of(nextToken, token).filter(Objects::nonNull)
-                .anyMatch(own -> MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), own.getBytes(StandardCharsets.UTF_8)));
+        return Stream.of(nextToken, token)
+                .filter(Objects::nonNull)
+                .anyMatch(own -> MessageDigest.isEqual(
+                        given.getBytes(StandardCharsets.UTF_8), own.getBytes(StandardCharsets.UTF_8)));
     }
 }

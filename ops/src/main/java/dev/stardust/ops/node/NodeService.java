@@ -1,14 +1,11 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.resource.Tokens;
-import dev.stardust.ops.access.TokenService;
-import dev.stardust.vm.catalog.ClusterSetting;
-import java.time.Clock;
-import dev.stardust.ops.access.AuditLog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.access.AuditLog;
+import dev.stardust.ops.access.TokenService;
 import dev.stardust.ops.api.Door;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.MetricsToken;
@@ -24,11 +21,14 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Self;
+import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.routes.MemberRoutes;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
+import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -75,8 +75,10 @@ final class NodeService implements AutoCloseable {
         TlsSwitch tlsSwitch = new TlsSwitch(session, keys, installer, recoveries);
         encryption = new EncryptionSwitch(settings, session, keys, installer);
         encryption.addTo(routes);
-        AuditLog audit = new AuditLog(settings.data().resolve("audit"), Clock.systemUTC(),
-                () -> session.currentMember().map(member -> Integer.parseInt(ClusterSetting.AUDIT_DAYS.in(member.catalog().now()))).orElse(0));
+        AuditLog audit = new AuditLog(settings.data().resolve("audit"), Clock.systemUTC(), () -> session.currentMember()
+                .map(member -> Integer.parseInt(
+                        ClusterSetting.AUDIT_DAYS.in(member.catalog().now())))
+                .orElse(0));
         door = new NodeDoor(settings, keys, session, audit);
         keySync = new KeySync(session, keys);
         joinTokens = new JoinTokens(session, keys, keySync);
@@ -130,7 +132,8 @@ final class NodeService implements AutoCloseable {
     }
 
     private void addAccessRoutes(AuditLog audit) {
-        TokenService tokens = new TokenService(this::member, () -> keys.authority().fingerprint());
+        TokenService tokens =
+                new TokenService(this::member, () -> keys.authority().fingerprint());
         KeyChanges changes = new KeyChanges(session, keys, keySync);
         routes.on(Clusters.TOKEN, call -> jobs.run(() -> joinTokens.create(call.body())))
                 .on(Clusters.ENROL, call -> jobs.run(() -> joinTokens.enrol(call.body())))

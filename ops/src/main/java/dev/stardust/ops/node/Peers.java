@@ -1,11 +1,11 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.ops.member.FileWork;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.catalog.Picture;
@@ -61,17 +61,22 @@ record Peers(ClusterSession seat, NodeKeys keys) {
                         && self.cluster().equals(peer.standing().cluster()))
                 .toList();
         // A node that was down may not know the keys of the hosts that it must follow.
-        found.forEach(peer -> FileWork.done(() -> {
-            keys.admitted.update(peer.standing().admitted());
-            return null;
-        }));
+        if (seat.currentMember().filter(member -> !member.isCutOff()).isEmpty()) {
+            found.forEach(peer -> FileWork.done(() -> {
+                keys.admitted.update(peer.standing().admitted());
+                return null;
+            }));
+        }
         return found;
     }
 
     /** A host that has shut this one out reports nothing else. Returns null for any other failure. */
     private Peer ifRemoved(Map.Entry<String, String> host, Throwable failure) {
         return Causes.of(failure) instanceof CliException e && e.detail().kind() == ErrorDetail.Kind.HOST_REMOVED
-                ? new Peer(host.getKey(), host.getValue(), new Clusters.Standing(host.getKey(), seat.identity().cluster(), 0, 0, false, true))
+                ? new Peer(
+                        host.getKey(),
+                        host.getValue(),
+                        new Clusters.Standing(host.getKey(), seat.identity().cluster(), 0, 0, false, true))
                 : null;
     }
 

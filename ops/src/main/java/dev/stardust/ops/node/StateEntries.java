@@ -55,7 +55,8 @@ record StateEntries(Map<String, String> values, long revision) {
     static StateEntries of(RegistryState state) {
         Map<String, String> values = new TreeMap<>();
         state.under("").stream()
-                .filter(entry -> entry.lease().isEmpty() && !isOf(entry.key(), List.of(Kind.CREDENTIALS, Kind.JOIN_TOKENS)))
+                .filter(entry ->
+                        entry.lease().isEmpty() && !isOf(entry.key(), List.of(Kind.CREDENTIALS, Kind.JOIN_TOKENS)))
                 .forEach(entry -> values.put(entry.key(), entry.value()));
         return new StateEntries(values, state.revision());
     }
@@ -118,7 +119,9 @@ record StateEntries(Map<String, String> values, long revision) {
         // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
         return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
                         || later.has(Kind.HOSTS, Kind.LABELS, key))
-                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.SHUTDOWNS, Kind.LABELS, Kind.REMOVED, Kind.TOKENS));
+                .with(
+                        later,
+                        List.of(Kind.REVISIONS, Kind.DRAINS, Kind.SHUTDOWNS, Kind.LABELS, Kind.REMOVED, Kind.TOKENS));
     }
 
     /** The tokens of a backup may have been revoked since. */
@@ -131,13 +134,21 @@ record StateEntries(Map<String, String> values, long revision) {
         if (admitted == null) {
             return this;
         }
-        Map<String, String> all = without(key -> isOf(key, List.of(Kind.ADMITTED_KEYS)) && !values.containsKey(Kind.REMOVED.key(values.get(key)))).values;
+        Map<String, String> all = without(key -> isOf(key, List.of(Kind.ADMITTED_KEYS))
+                        && !values.containsKey(Kind.REMOVED.key(values.get(key))))
+                .values;
         admitted.hosts().forEach((key, host) -> {
             if (!host.isEmpty()) {
                 all.put(Kind.ADMITTED_KEYS.key(key), host);
             }
         });
         all.put(Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED), "");
+        // A router's entry admits its host to the cluster network.
+        all.keySet()
+                .removeIf(key -> isOf(key, List.of(Kind.ROUTERS))
+                        && !admitted.hosts()
+                                .containsValue(
+                                        key.substring(Kind.ROUTERS.key("").length())));
         return new StateEntries(all, revision);
     }
 
@@ -282,6 +293,7 @@ record StateEntries(Map<String, String> values, long revision) {
                                         picture.volumes().get(volume).host())
                                 && hosts.stream().noneMatch(host -> host.equals(hostOfUsedCopy(picture, volume)))
                                 && picture.find(Kind.REPLICAS, volume).isEmpty())
-                        .toList(), List.copyOf(picture.all(Kind.TOKENS).keySet()));
+                        .toList(),
+                List.copyOf(picture.all(Kind.TOKENS).keySet()));
     }
 }

@@ -20,16 +20,19 @@ public final class Api {
                     "/jobs/{job}",
                     JobState.class,
                     "Return the state, progress and result of a job. With ?waitMs=N, wait up to 30 s for it to finish.")
-            .withParameter("waitMs", long.class).forViewers();
+            .withParameter("waitMs", long.class)
+            .forViewers();
 
     public static final Operation<Void, JobSummary[]> JOBS = Operation.get(
                     "/jobs",
                     JobSummary[].class,
                     "List the jobs of this node, oldest first. With ?running=true, omit finished jobs.")
-            .withFlag("running").forViewers();
+            .withFlag("running")
+            .forViewers();
 
-    public static final Operation<Void, JsonNode> DESCRIPTION =
-            Operation.get("/openapi.json", JsonNode.class, "Return the OpenAPI description of this API.").forViewers();
+    public static final Operation<Void, JsonNode> DESCRIPTION = Operation.get(
+                    "/openapi.json", JsonNode.class, "Return the OpenAPI description of this API.")
+            .forViewers();
 
     /** The query parameter that asks what a request would do, without doing it. */
     public static final String DRY_RUN = "dry-run";

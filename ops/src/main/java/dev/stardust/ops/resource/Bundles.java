@@ -23,27 +23,31 @@ public final class Bundles {
             .withoutAudit()
             .withDownloadGcHold();
     public static final Operation<Void, Clusters.Offer> OFFER = Operation.get(
-            "/bundles/offer",
-            Clusters.Offer.class,
-            "Return the public key to which a client can encrypt a bundle's key. It is valid until the node restarts.").forOperators();
+                    "/bundles/offer",
+                    Clusters.Offer.class,
+                    "Return the public key to which a client can encrypt a bundle's key. It is valid until the node restarts.")
+            .forOperators();
     public static final Operation<File, Checked> CHECK = Operation.post(
                     "/bundles/check",
                     File.class,
                     Checked.class,
                     "Return the signer of a bundle file and the name of the VM in it.")
-            .withoutAudit().forOperators();
+            .withoutAudit()
+            .forOperators();
     public static final Operation<Run, Deployments.Plan> RUN = Operation.post(
                     "/bundles/run",
                     Run.class,
                     Deployments.Plan.class,
                     "Start the VM in a bundle file, importing the chunks that the cluster lacks.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Import, Named> IMPORT = Operation.post(
                     "/bundles/import",
                     Import.class,
                     Named.class,
                     "Import the VM in a bundle file as a snapshot, without starting it.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
     private Bundles() {}
 

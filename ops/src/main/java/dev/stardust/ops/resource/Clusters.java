@@ -1,8 +1,8 @@
 package dev.stardust.ops.resource;
 
-import java.util.Map;
 import dev.stardust.cluster.security.TlsStage;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The API operations for a cluster as a whole: join tokens, the switch to TLS, backup, and recovery from a lost quorum.
@@ -105,12 +105,16 @@ public final class Clusters {
             .withoutGcHold();
 
     public static final Operation<Void, Secured> REQUIRE_HOST_KEYS = Operation.post(
-                    "/cluster/host-keys", Void.class, Secured.class,
+                    "/cluster/host-keys",
+                    Void.class,
+                    Secured.class,
                     "Admit only the keys of the cluster's hosts to the connections between nodes. This cannot be undone.")
             .withoutGcHold();
 
     public static final Operation<Rotation, Rotated> ROTATE = Operation.post(
-                    "/cluster/credentials", Rotation.class, Rotated.class,
+                    "/cluster/credentials",
+                    Rotation.class,
+                    Rotated.class,
                     "Replace the root token or the certificate authority on all hosts.")
             .withoutGcHold();
 
@@ -200,9 +204,19 @@ public final class Clusters {
             long revision,
             boolean member,
             boolean removed,
-            @OneOf(constants = TlsStage.class) String tls, String authority, long credentials, Admitted admitted) {
+            @OneOf(constants = TlsStage.class) String tls,
+            String authority,
+            long credentials,
+            Admitted admitted) {
         /** Creates the response of a version without host keys. */
-        public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed, String tls) {
+        public Standing(
+                String host,
+                String cluster,
+                long generation,
+                long revision,
+                boolean member,
+                boolean removed,
+                String tls) {
             this(host, cluster, generation, revision, member, removed, tls, null, 0, null);
         }
 
@@ -240,7 +254,12 @@ public final class Clusters {
      * @param tokens the named tokens that are valid afterwards
      */
     public record Recovery(
-            String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes, List<String> tokens) {
+            String from,
+            List<String> hosts,
+            List<String> away,
+            List<String> vms,
+            List<String> volumes,
+            List<String> tokens) {
         /** Creates the result for a cluster without named tokens. */
         public Recovery(String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {
             this(from, hosts, away, vms, volumes, List.of());

@@ -13,66 +13,78 @@ public final class Deployments {
                     "/deployments/validate",
                     Valid.class,
                     "Validate a deployment file against the cluster, without deploying it.")
-            .withoutAudit().forOperators();
+            .withoutAudit()
+            .forOperators();
     public static final Operation<String, Plan> PLAN = postFile(
                     "/deployments/plan", Plan.class, "Report what deploying a file would do to each VM.")
-            .withoutAudit().forOperators();
+            .withoutAudit()
+            .forOperators();
     public static final Operation<String, Plan> DEPLOY = postFile(
                     "/deployments",
                     Plan.class,
                     "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM,"
                             + " reset that VM's disks to its images. With ?name=NAME, deploy it under that name. With ?port=FILE_PORT=PORT, publish another host port. With ?dry-run=true, return the plan and change"
                             + " nothing.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
     public static final Operation<String, Plan> KEEP_PLAN = postFile(
                     "/plans",
                     Plan.class,
                     "Report what deploying a file would do, and store that plan under an id for one hour. Takes"
                             + " the same options as POST /deployments.")
-            .withoutAudit().forOperators();
+            .withoutAudit()
+            .forOperators();
     public static final Operation<Void, Plan> APPLY = Operation.post(
                     "/plans/{plan}",
                     Void.class,
                     Plan.class,
                     "Apply a stored plan. Nothing is changed if the plan is out of date.")
-            .asJob().forOperators();
-    public static final Operation<Void, Summary[]> LIST =
-            Operation.get("/deployments", Summary[].class, "List all deployments.").forViewers();
+            .asJob()
+            .forOperators();
+    public static final Operation<Void, Summary[]> LIST = Operation.get(
+                    "/deployments", Summary[].class, "List all deployments.")
+            .forViewers();
     public static final Operation<Void, Details> GET = Operation.get(
-            "/deployments/{deployment}",
-            Details.class,
-            "Return a deployment with its VMs, revision history and quota.").forViewers();
+                    "/deployments/{deployment}",
+                    Details.class,
+                    "Return a deployment with its VMs, revision history and quota.")
+            .forViewers();
     public static final Operation<Scale, Plan> SCALE = Operation.post(
                     "/deployments/{deployment}/scale",
                     Scale.class,
                     Plan.class,
                     "Change the replica counts of a deployment. Surplus VMs are stopped.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Rollback, Plan> ROLL_BACK = Operation.post(
                     "/deployments/{deployment}/rollback",
                     Rollback.class,
                     Plan.class,
                     "Roll a deployment back to an earlier revision. VMs that are not in that revision are stopped. Without a revision, a held update is rolled back.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Plan> PROMOTE = Operation.post(
                     "/deployments/{deployment}/promote",
                     Void.class,
                     Plan.class,
                     "Continue an update that is held after its canaries.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Plan> STOP = Operation.post(
                     "/deployments/{deployment}/stop",
                     Void.class,
                     Plan.class,
                     "Shut down all VMs of a deployment, dependents first.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Plan> START = Operation.post(
                     "/deployments/{deployment}/start",
                     Void.class,
                     Plan.class,
                     "Start all VMs of a deployment in the order of their dependencies, and run its jobs.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Limits, Limits> QUOTA = Operation.post(
             "/deployments/{deployment}/quota",
             Limits.class,
@@ -84,7 +96,8 @@ public final class Deployments {
                     "Remove a deployment with its VMs and history, but keep its volumes. Running VMs require"
                             + " ?force=true.")
             .withFlag("force")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
     private Deployments() {}
 

@@ -10,7 +10,10 @@ public final class Encryption {
     public static final String UNKNOWN = "unknown";
 
     public static final Operation<Void, ClusterProgress> STATUS = Operation.get(
-            "/cluster/encryption", ClusterProgress.class, "Report how much data on each host is not encrypted yet.").forViewers();
+                    "/cluster/encryption",
+                    ClusterProgress.class,
+                    "Report how much data on each host is not encrypted yet.")
+            .forViewers();
     public static final Operation<Encrypt, ClusterProgress> ENCRYPT = Operation.post(
                     "/cluster/encryption",
                     Encrypt.class,

@@ -11,7 +11,8 @@ public final class GuestGc {
                     "Prepare a running VM for garbage collection, and list its JVMs and hooks.")
             .asJob()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Options, Result> COLLECT = Operation.post(
                     "/vms/{vm}/gc/collect",
                     Options.class,
@@ -19,9 +20,11 @@ public final class GuestGc {
                     "Collect garbage in a running VM, and return the free memory to the host.")
             .asJob()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
-    public static final Operation<Void, Statistics> STATS =
-            Operation.get("/vms/{vm}/gc", Statistics.class, "Return a VM's garbage collection policy and statistics.").forViewers();
+            .withoutGcHold()
+            .forOperators();
+    public static final Operation<Void, Statistics> STATS = Operation.get(
+                    "/vms/{vm}/gc", Statistics.class, "Return a VM's garbage collection policy and statistics.")
+            .forViewers();
 
     private GuestGc() {}
 

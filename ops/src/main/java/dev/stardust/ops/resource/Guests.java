@@ -11,13 +11,15 @@ import java.util.Map;
 public final class Guests {
     public static final Operation<Void, Log> LOG = Operation.get(
                     "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.")
-            .withParameter("offset", long.class).forViewers();
+            .withParameter("offset", long.class)
+            .forViewers();
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
                     "/vms/{vm}/logs/offset",
                     Log.class,
                     "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of"
                             + " the Unix epoch.")
-            .withParameter("sinceMs", long.class).forViewers();
+            .withParameter("sinceMs", long.class)
+            .forViewers();
     public static final Operation<Typed, Printed> CONSOLE = Operation.post(
                     "/vms/{vm}/console",
                     Typed.class,
@@ -25,14 +27,16 @@ public final class Guests {
                     "Send input to the VM's console, and return the output since the session's last request.")
             .withoutAudit()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Order, Output> BEGIN = Operation.post(
                     "/vms/{vm}/sessions",
                     Order.class,
                     Output.class,
                     "Start a command in the guest. Without a command, attach to the VM's main command.")
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Input, Output> INPUT = Operation.post(
                     "/vms/{vm}/sessions/{session}/input",
                     Input.class,
@@ -40,7 +44,8 @@ public final class Guests {
                     "Send input, a signal or a terminal size to the command of a session, or close the session.")
             .withoutAudit()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Void, Output> OUTPUT = Operation.post(
                     "/vms/{vm}/sessions/{session}/output",
                     Void.class,
@@ -48,14 +53,17 @@ public final class Guests {
                     "Return new output from the command of a session. Waits up to one second if there is none.")
             .withoutAudit()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Signal, Named> SIGNAL = Operation.post(
                     "/vms/{vm}/signal", Signal.class, Named.class, "Send a signal to the VM's main command.")
-            .withoutQuorum().forOperators();
+            .withoutQuorum()
+            .forOperators();
     public static final Operation<Copy, Part> COPY = Operation.post(
                     "/vms/{vm}/copies", Copy.class, Part.class, "Start copying a file to or from the guest.")
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Step, Part> STEP = Operation.post(
                     "/vms/{vm}/copies/{copy}",
                     Step.class,
@@ -63,7 +71,8 @@ public final class Guests {
                     "Transfer the next part of a file copy, or finish or close the copy.")
             .withoutAudit()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     private Guests() {}
 

@@ -14,31 +14,40 @@ public final class Images {
                     "/images",
                     Image[].class,
                     "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.")
-            .withFlag("unused").forViewers();
+            .withFlag("unused")
+            .forViewers();
     public static final Operation<Void, Inspected> INSPECT = Operation.get(
-            "/images/{image}", Inspected.class, "Return an image with its origin and the VMs and bases that use it.").forViewers();
+                    "/images/{image}",
+                    Inspected.class,
+                    "Return an image with its origin and the VMs and bases that use it.")
+            .forViewers();
     public static final Operation<Named, Named> TAG = Operation.post(
                     "/images/{image}/tags",
                     Named.class,
                     Named.class,
                     "Add a name to an image. With ?force=true, take the name from another image.")
-            .withFlag("force").forOperators();
+            .withFlag("force")
+            .forOperators();
     public static final Operation<Import, Imported> IMPORT = Operation.post(
                     "/images", Import.class, Imported.class, "Import an image from a file on the node's host.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Sought> SEEK = Operation.get(
                     "/registries/seek",
                     Sought.class,
                     "Resolve the image name in ?name= to a local image, or to the registries that it would be"
                             + " pulled from. With &remote=true, ignore the names of local images.")
             .withParameter("name", String.class)
-            .withFlag("remote").forViewers();
+            .withFlag("remote")
+            .forViewers();
     public static final Operation<Pull, Imported> PULL = Operation.post(
                     "/images/pull", Pull.class, Imported.class, "Pull an image from an image registry.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Push, Pushed> PUSH = Operation.post(
                     "/images/{image}/push", Push.class, Pushed.class, "Push an image to an image registry.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Archive> ARCHIVE = Operation.post(
                     "/images/{image}/archive",
                     Void.class,
@@ -51,13 +60,15 @@ public final class Images {
                     Commit.class,
                     Imported.class,
                     "Create an image from a VM's root disk, with the VM's changes as one more layer.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/images/{image}",
                     Named.class,
                     "Remove an image. VMs that were created from it keep their disks. With ?unused=true, fail"
                             + " if the image is in use.")
-            .withFlag("unused").forOperators();
+            .withFlag("unused")
+            .forOperators();
     public static final Operation<Void, Kernel[]> KERNELS =
             Operation.get("/kernels", Kernel[].class, "List all kernels.").forViewers();
     public static final Operation<KernelImport, Kernel> IMPORT_KERNEL = Operation.post(
@@ -73,23 +84,27 @@ public final class Images {
                     KernelChoice.class,
                     Named.class,
                     "Restart a VM with another kernel, and approve the new initrd for Secure Boot.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Named> REMOVE_KERNEL = Operation.delete(
                     "/kernels/{kernel}",
                     Named.class,
                     "Remove a kernel that no image uses. Removing the default kernel requires ?force=true.")
             .withFlag("force");
-    public static final Operation<Void, Base[]> BASES =
-            Operation.get("/bases", Base[].class, "List all bases (saved templates of running VMs).").forViewers();
+    public static final Operation<Void, Base[]> BASES = Operation.get(
+                    "/bases", Base[].class, "List all bases (saved templates of running VMs).")
+            .forViewers();
     public static final Operation<Save, Saved> SAVE_BASE = Operation.post(
                     "/bases",
                     Save.class,
                     Saved.class,
                     "Save a VM's memory, devices and disks as a base (a template for new VMs) once the guest"
                             + " prints a given line.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Named> REMOVE_BASE = Operation.delete(
-            "/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.").forOperators();
+                    "/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.")
+            .forOperators();
 
     private Images() {}
 

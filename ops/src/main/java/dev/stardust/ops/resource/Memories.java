@@ -5,12 +5,14 @@ import dev.stardust.vm.persistence.save.BootState;
 /** The API operations for the persistent memory of VMs. */
 public final class Memories {
     public static final Operation<Void, Status> SHOW = Operation.get(
-            "/vms/{vm}/memory",
-            Status.class,
-            "Return a VM's volatile, persistent and reserved memory, and its last save.").forViewers();
+                    "/vms/{vm}/memory",
+                    Status.class,
+                    "Return a VM's volatile, persistent and reserved memory, and its last save.")
+            .forViewers();
 
-    public static final Operation<Void, Region[]> REGIONS =
-            Operation.get("/vms/{vm}/memory/regions", Region[].class, "List a VM's persistent regions.").forOperators();
+    public static final Operation<Void, Region[]> REGIONS = Operation.get(
+                    "/vms/{vm}/memory/regions", Region[].class, "List a VM's persistent regions.")
+            .forOperators();
 
     public static final Operation<Mark, Region[]> MARK = Operation.post(
                     "/vms/{vm}/memory/mark",
@@ -19,7 +21,8 @@ public final class Memories {
                     "Create or grow a persistent region in a running VM.")
             .asJob()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     public static final Operation<Unmark, Region[]> UNMARK = Operation.post(
                     "/vms/{vm}/memory/unmark",
@@ -28,7 +31,8 @@ public final class Memories {
                     "Remove a persistent region of a running VM.")
             .asJob()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     public static final Operation<Void, Region[]> COMPACT = Operation.post(
                     "/vms/{vm}/memory/compact",
@@ -37,34 +41,40 @@ public final class Memories {
                     "Merge the adjacent persistent regions of a running VM.")
             .asJob()
             .withoutQuorum()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     public static final Operation<Void, Status> SAVE = Operation.post(
                     "/vms/{vm}/memory/save",
                     Void.class,
                     Status.class,
                     "Save the changed pages of a running VM's persistent memory.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
     public static final Operation<Create, Checkpoint> CHECKPOINT = Operation.post(
                     "/vms/{vm}/memory/checkpoints",
                     Create.class,
                     Checkpoint.class,
                     "Create a checkpoint of a VM's persistent regions.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
-    public static final Operation<Void, Checkpoint[]> CHECKPOINTS =
-            Operation.get("/vms/{vm}/memory/checkpoints", Checkpoint[].class, "List a VM's checkpoints, oldest first.").forViewers();
+    public static final Operation<Void, Checkpoint[]> CHECKPOINTS = Operation.get(
+                    "/vms/{vm}/memory/checkpoints", Checkpoint[].class, "List a VM's checkpoints, oldest first.")
+            .forViewers();
 
-    public static final Operation<Void, Named> REMOVE_CHECKPOINT =
-            Operation.delete("/vms/{vm}/memory/checkpoints/{checkpoint}", Named.class, "Remove a checkpoint.").forOperators();
+    public static final Operation<Void, Named> REMOVE_CHECKPOINT = Operation.delete(
+                    "/vms/{vm}/memory/checkpoints/{checkpoint}", Named.class, "Remove a checkpoint.")
+            .forOperators();
 
     public static final Operation<Rollback, RolledBack> ROLL_BACK = Operation.post(
                     "/vms/{vm}/memory/rollback",
                     Rollback.class,
                     RolledBack.class,
                     "Replace a VM's persistent regions with a checkpoint. A running VM reboots.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
     private Memories() {}
 

@@ -10,13 +10,15 @@ public final class Moves {
                     Vms.Migration.class,
                     "Move a volume that no VM uses to another host.")
             .asJob()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Void, PlannedMove[]> DRAIN_PLAN = Operation.get(
                     "/nodes/{host}/drain-plan",
                     PlannedMove[].class,
                     "List the moves that a drain of the host would make. With ?allow-restart=true, it may restart VMs.")
             .withFlag("allow-restart")
-            .withQuorum().forViewers();
+            .withQuorum()
+            .forViewers();
 
     /** The values of {@link Outcome#method}. */
     public static final String LIVE = "live";

@@ -4,14 +4,19 @@ import java.util.List;
 
 /** The API operations for cluster networks. The deploy or run that first names a network creates it. */
 public final class Networks {
-    public static final Operation<Void, Network[]> LIST =
-            Operation.get("/networks", Network[].class, "List the cluster networks with their members.").forViewers();
+    public static final Operation<Void, Network[]> LIST = Operation.get(
+                    "/networks", Network[].class, "List the cluster networks with their members.")
+            .forViewers();
 
     public static final Operation<Void, Network> GET = Operation.get(
-            "/networks/{network}", Network.class, "Return a cluster network with its members and the hosts' state.").forViewers();
+                    "/networks/{network}",
+                    Network.class,
+                    "Return a cluster network with its members and the hosts' state.")
+            .forViewers();
 
-    public static final Operation<Void, Named> REMOVE =
-            Operation.delete("/networks/{network}", Named.class, "Remove a cluster network that has no members.").forOperators();
+    public static final Operation<Void, Named> REMOVE = Operation.delete(
+                    "/networks/{network}", Named.class, "Remove a cluster network that has no members.")
+            .forOperators();
 
     public static final Operation<Void, Probe> PROBE = Operation.get(
             "/cluster/network-probe",

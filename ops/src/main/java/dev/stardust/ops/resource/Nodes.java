@@ -9,10 +9,12 @@ import java.util.List;
 
 /** The API operations for nodes and cluster membership: status, join, drain and removal. */
 public final class Nodes {
-    public static final Operation<Void, Self> SELF =
-            Operation.get("/node", Self.class, "Return the identity and state of the node that receives the request.").forViewers();
-    public static final Operation<Void, Memory> MEMORY =
-            Operation.get("/node/memory", Memory.class, "Return the host memory that the node and its VMs use.").forViewers();
+    public static final Operation<Void, Self> SELF = Operation.get(
+                    "/node", Self.class, "Return the identity and state of the node that receives the request.")
+            .forViewers();
+    public static final Operation<Void, Memory> MEMORY = Operation.get(
+                    "/node/memory", Memory.class, "Return the host memory that the node and its VMs use.")
+            .forViewers();
     public static final Operation<Void, Made> INIT = Operation.post(
                     "/cluster/init",
                     Void.class,
@@ -31,11 +33,13 @@ public final class Nodes {
                     "Add a node to the cluster. Called by the joining node.")
             .withoutGcHold();
     public static final Operation<Void, Cluster> CLUSTER = Operation.get(
-            "/cluster",
-            Cluster.class,
-            "Return the cluster's status: leader, replication, and numbers of hosts, VMs and images.").forViewers();
-    public static final Operation<Void, Host[]> HOSTS =
-            Operation.get("/nodes", Host[].class, "List the hosts of the cluster.").forViewers();
+                    "/cluster",
+                    Cluster.class,
+                    "Return the cluster's status: leader, replication, and numbers of hosts, VMs and images.")
+            .forViewers();
+    public static final Operation<Void, Host[]> HOSTS = Operation.get(
+                    "/nodes", Host[].class, "List the hosts of the cluster.")
+            .forViewers();
 
     public static final Operation<Deadline, Drain> DRAIN = Operation.post(
             "/nodes/{host}/drain",
@@ -46,7 +50,8 @@ public final class Nodes {
                     "/nodes/{host}/drain",
                     Drain.class,
                     "Return the progress of a drain: the VMs that are still on the host.")
-            .withQuorum().forViewers();
+            .withQuorum()
+            .forViewers();
     public static final Operation<Void, Named> READY = Operation.delete(
             "/nodes/{host}/drain", Named.class, "Cancel the drain of a host, so that VMs can be placed on it again.");
     public static final Operation<Void, Removed> REMOVE = Operation.delete(

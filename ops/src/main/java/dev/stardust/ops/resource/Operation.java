@@ -50,9 +50,29 @@ public record Operation<Q, A>(
     }
 
     /** Creates an operation for administrators. */
-    public Operation(String method, String path, Class<Q> request, Class<A> answer, boolean isLong, String summary,
-            Map<String, Class<?>> parameters, boolean audited, boolean needsQuorum, GcHold gcHold) {
-        this(method, path, request, answer, isLong, summary, parameters, audited, needsQuorum, gcHold, Role.ADMINISTRATOR);
+    public Operation(
+            String method,
+            String path,
+            Class<Q> request,
+            Class<A> answer,
+            boolean isLong,
+            String summary,
+            Map<String, Class<?>> parameters,
+            boolean audited,
+            boolean needsQuorum,
+            GcHold gcHold) {
+        this(
+                method,
+                path,
+                request,
+                answer,
+                isLong,
+                summary,
+                parameters,
+                audited,
+                needsQuorum,
+                gcHold,
+                Role.ADMINISTRATOR);
     }
 
     /** Creates an operation with the default guards of its method. */
@@ -99,7 +119,8 @@ public record Operation<Q, A>(
     }
 
     Operation<Q, A> asJob() {
-        return new Operation<>(method, path, request, answer, true, summary, parameters, audited, needsQuorum, gcHold, role);
+        return new Operation<>(
+                method, path, request, answer, true, summary, parameters, audited, needsQuorum, gcHold, role);
     }
 
     /** Declares a query parameter that is {@code true} or {@code false}. */
@@ -153,6 +174,7 @@ public record Operation<Q, A>(
     }
 
     private Operation<Q, A> withRole(Role needed) {
-        return new Operation<>(method, path, request, answer, isLong, summary, parameters, audited, needsQuorum, gcHold, needed);
+        return new Operation<>(
+                method, path, request, answer, isLong, summary, parameters, audited, needsQuorum, gcHold, needed);
     }
 }

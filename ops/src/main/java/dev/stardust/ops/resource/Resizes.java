@@ -13,23 +13,27 @@ public final class Resizes {
                     Size.class,
                     Resized.class,
                     "Change a VM's vCPUs, memory or root disk size without a restart.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<AddDevice, Resized> ADD_DEVICE = Operation.post(
                     "/vms/{vm}/add-device",
                     AddDevice.class,
                     Resized.class,
                     "Attach one volume, disk or network interface, written as in a deployment file. A disk without 'image' is empty; 'device' names a detached disk.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<RemoveDevice, Resized> REMOVE_DEVICE = Operation.post(
                     "/vms/{vm}/remove-device",
                     RemoveDevice.class,
                     Resized.class,
                     "Detach a device: disk-N, net-N, a volume's name or a mount point.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Attachment[]> ATTACHMENTS = Operation.get(
-            "/vms/{vm}/attachments",
-            Attachment[].class,
-            "List a VM's disks, network interfaces, volumes and host directories.").forViewers();
+                    "/vms/{vm}/attachments",
+                    Attachment[].class,
+                    "List a VM's disks, network interfaces, volumes and host directories.")
+            .forViewers();
 
     /** The end of the error for a change that needs a restart. It may be followed by {@code (add OPTIONS)}. */
     public static final String RESTART_ADVICE = ResizeEntry.RESTART_ADVICE;

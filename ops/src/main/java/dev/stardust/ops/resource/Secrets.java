@@ -4,14 +4,16 @@ import java.util.List;
 
 /** The API operations for the cluster's secrets. No operation returns a value. */
 public final class Secrets {
-    public static final Operation<Void, Secret[]> LIST =
-            Operation.get("/secrets", Secret[].class, "List the cluster's secrets, without their values.").forViewers();
+    public static final Operation<Void, Secret[]> LIST = Operation.get(
+                    "/secrets", Secret[].class, "List the cluster's secrets, without their values.")
+            .forViewers();
     public static final Operation<Value, Stored> SET = Operation.post(
                     "/secrets/{secret}",
                     Value.class,
                     Stored.class,
                     "Create or change a secret, and restart the running VMs that use it.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Value, Stored> STAGE = Operation.post(
                     "/secrets/{secret}/versions",
                     Value.class,
@@ -19,9 +21,11 @@ public final class Secrets {
                     "Store a value that a deployment file can name as NAME@VERSION, and change no VM. An unused version is deleted after an hour."
                             + " With ?store=false, only look for a version with that value.")
             .withParameter("store", boolean.class)
-            .withoutAudit().forOperators();
-    public static final Operation<Void, Named> REMOVE =
-            Operation.delete("/secrets/{secret}", Named.class, "Remove a secret that no VM uses.").forOperators();
+            .withoutAudit()
+            .forOperators();
+    public static final Operation<Void, Named> REMOVE = Operation.delete(
+                    "/secrets/{secret}", Named.class, "Remove a secret that no VM uses.")
+            .forOperators();
 
     private Secrets() {}
 

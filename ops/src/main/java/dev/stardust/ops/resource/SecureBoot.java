@@ -7,9 +7,10 @@ package dev.stardust.ops.resource;
  */
 public final class SecureBoot {
     public static final Operation<Void, TrustEntry[]> LIST = Operation.get(
-            "/secure-boot/trusted",
-            TrustEntry[].class,
-            "List the trusted certificates and the signed Stardust builds.").forViewers();
+                    "/secure-boot/trusted",
+                    TrustEntry[].class,
+                    "List the trusted certificates and the signed Stardust builds.")
+            .forViewers();
     public static final Operation<NewCertificate, TrustEntry> TRUST = Operation.post(
             "/secure-boot/certificates",
             NewCertificate.class,

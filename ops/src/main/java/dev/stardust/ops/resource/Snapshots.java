@@ -6,57 +6,67 @@ import java.util.List;
 
 /** The API operations for VM snapshots: create, restore, clone, compare and remove. */
 public final class Snapshots {
-    public static final Operation<Void, Snapshot[]> LIST =
-            Operation.get("/snapshots", Snapshot[].class, "List all snapshots, oldest first.").forViewers();
+    public static final Operation<Void, Snapshot[]> LIST = Operation.get(
+                    "/snapshots", Snapshot[].class, "List all snapshots, oldest first.")
+            .forViewers();
     public static final Operation<Void, Inspected> INSPECT = Operation.get(
-            "/snapshots/{snapshot}", Inspected.class, "Return a snapshot with the configuration of its VM.").forViewers();
+                    "/snapshots/{snapshot}", Inspected.class, "Return a snapshot with the configuration of its VM.")
+            .forViewers();
     public static final Operation<Create, Snapshot> CREATE = Operation.post(
                     "/vms/{vm}/snapshots",
                     Create.class,
                     Snapshot.class,
                     "Create a snapshot of a VM's memory, devices and disks. A running VM keeps running.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Restore, Restored> RESTORE = Operation.post(
                     "/vms/{vm}/restore",
                     Restore.class,
                     Restored.class,
                     "Restore a VM to one of its snapshots. Its current state is first saved as another"
                             + " snapshot, unless 'forget' is true.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Reset, Restored> RESET = Operation.post(
                     "/vms/{vm}/reset",
                     Reset.class,
                     Restored.class,
                     "Reset a VM to the state in which it was created. Its current state is first saved as a"
                             + " snapshot, unless 'forget' is true.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Clone, Deployments.Plan> CLONE = Operation.post(
                     "/clones",
                     Clone.class,
                     Deployments.Plan.class,
                     "Start clones of a VM or snapshot. All clones continue from the same saved state.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Compared, Diff> DIFF = Operation.post(
                     "/snapshots/{snapshot}/diff",
                     Compared.class,
                     Diff.class,
                     "Compare a snapshot with another snapshot or with its VM's current disks.")
             .asJob()
-            .withoutAudit().forOperators();
+            .withoutAudit()
+            .forOperators();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/snapshots/{snapshot}",
                     Named.class,
                     "Remove an unprotected snapshot. A snapshot that a VM needs for failover requires ?force=true.")
-            .withFlag("force").forOperators();
+            .withFlag("force")
+            .forOperators();
 
     public static final Operation<Void, Named> PROTECT = Operation.post(
-            "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protect a snapshot from removal.").forOperators();
+                    "/snapshots/{snapshot}/protect", Void.class, Named.class, "Protect a snapshot from removal.")
+            .forOperators();
 
     public static final Operation<Void, Named> UNPROTECT = Operation.post(
-            "/snapshots/{snapshot}/unprotect",
-            Void.class,
-            Named.class,
-            "Allow a protected snapshot to be removed again.").forOperators();
+                    "/snapshots/{snapshot}/unprotect",
+                    Void.class,
+                    Named.class,
+                    "Allow a protected snapshot to be removed again.")
+            .forOperators();
 
     /** The note of a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";

@@ -3,9 +3,10 @@ package dev.stardust.ops.resource;
 /** The API operation for the memory that hosts measure. */
 public final class Stats {
     public static final Operation<Void, VmMemoryUse[]> MEMORY = Operation.get(
-            "/stats/memory",
-            VmMemoryUse[].class,
-            "Return the private and shared host memory of each VM that is in memory.").forViewers();
+                    "/stats/memory",
+                    VmMemoryUse[].class,
+                    "Return the private and shared host memory of each VM that is in memory.")
+            .forViewers();
 
     private Stats() {}
 

@@ -4,14 +4,16 @@ import java.util.List;
 
 /** The API operations for storage tiers. */
 public final class Tiers {
-    public static final Operation<Void, Status> STATUS =
-            Operation.get("/tiers", Status.class, "Return the storage tiers of all hosts, and the pins.").forViewers();
+    public static final Operation<Void, Status> STATUS = Operation.get(
+                    "/tiers", Status.class, "Return the storage tiers of all hosts, and the pins.")
+            .forViewers();
     public static final Operation<Target, Pin> PIN = Operation.post(
             "/tiers/pin", Target.class, Pin.class, "Keep the chunks of an image, snapshot, VM or volume in L2.");
     public static final Operation<Target, Pin> UNPIN =
             Operation.post("/tiers/unpin", Target.class, Pin.class, "Remove a pin.");
     public static final Operation<Void, VmStorage> OF_VM = Operation.get(
-            "/vms/{vm}/storage", VmStorage.class, "Return where a VM's disk data is, and how much is shared.").forViewers();
+                    "/vms/{vm}/storage", VmStorage.class, "Return where a VM's disk data is, and how much is shared.")
+            .forViewers();
 
     private Tiers() {}
 

@@ -1,21 +1,25 @@
 package dev.stardust.ops.resource;
 
-import java.util.List;
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.Role;
+import java.util.List;
 
 /** The API operations for named tokens and for the audit log. */
 public final class Tokens {
-    public static final Operation<Void, Token[]> LIST = Operation.get("/tokens", Token[].class, "List the named tokens, without their secrets.");
+    public static final Operation<Void, Token[]> LIST =
+            Operation.get("/tokens", Token[].class, "List the named tokens, without their secrets.");
 
     public static final Operation<Create, Created> CREATE = Operation.post(
                     "/tokens", Create.class, Created.class, "Create a named token. Only this response contains it.")
             .withoutGcHold();
 
-    public static final Operation<Void, Named> REVOKE = Operation.delete("/tokens/{token}", Named.class, "Revoke a named token on all hosts.")
+    public static final Operation<Void, Named> REVOKE = Operation.delete(
+                    "/tokens/{token}", Named.class, "Revoke a named token on all hosts.")
             .withoutGcHold();
 
-    public static final Operation<Void, Token> SELF = Operation.get("/whoami", Token.class, "Describe the caller's token.").forViewers();
+    public static final Operation<Void, Token> SELF = Operation.get(
+                    "/whoami", Token.class, "Describe the caller's token.")
+            .forViewers();
 
     public static final Operation<Void, Audit> AUDIT = Operation.get(
                     "/audit",
@@ -36,7 +40,12 @@ public final class Tokens {
      * @param prefix the start of the names that it is limited to; not for an administrator
      * @param grants only for an operator
      */
-    public record Create(@Needed String name, @Needed @OneOf(constants = Role.class) String role, Integer seconds, String prefix, Grants grants) {}
+    public record Create(
+            @Needed String name,
+            @Needed @OneOf(constants = Role.class) String role,
+            Integer seconds,
+            String prefix,
+            Grants grants) {}
 
     /**
      * A new token.
@@ -57,7 +66,15 @@ public final class Tokens {
      * @param prefix missing if the token is not limited
      * @param expires missing if it does not expire
      */
-    public record Token(String name, @OneOf(constants = Role.class) String role, String prefix, Grants grants, String created, String createdBy, String expires, Boolean expired) {}
+    public record Token(
+            String name,
+            @OneOf(constants = Role.class) String role,
+            String prefix,
+            Grants grants,
+            String created,
+            String createdBy,
+            String expires,
+            Boolean expired) {}
 
     /**
      * A part of the audit log.
@@ -76,6 +93,14 @@ public final class Tokens {
      * @param request the method and the path
      * @param name the object that the request's body names, if any
      */
-    public record AuditRecord(String time, String host, String token, String from, String user, String request, String name,
-            @OneOf({"accepted", "failed", "refused"}) String result, String message) {}
+    public record AuditRecord(
+            String time,
+            String host,
+            String token,
+            String from,
+            String user,
+            String request,
+            String name,
+            @OneOf({"accepted", "failed", "refused"}) String result,
+            String message) {}
 }

@@ -14,23 +14,29 @@ public final class Upkeep {
                     "Return the latest events of all live hosts. Use ?name= to select one VM, deployment or"
                             + " host, ?after=CURSOR for newer events, and ?after=all to start at the oldest.")
             .withParameter("name", String.class)
-            .withParameter("after", String.class).forViewers();
+            .withParameter("after", String.class)
+            .forViewers();
     public static final Operation<Void, EventStream> EVENT_STREAM = Operation.get(
                     "/events/stream",
                     EventStream.class,
                     "Follow new events as server-sent events. The header Last-Event-ID or ?after=CURSOR resumes a"
                             + " stream, ?after=all starts at the oldest event, and ?name= selects one object.")
             .withParameter("name", String.class)
-            .withParameter("after", String.class).forViewers();
+            .withParameter("after", String.class)
+            .forViewers();
     public static final Operation<Void, Explanation> EXPLAIN = Operation.get(
-            "/vms/{vm}/explanation", Explanation.class, "Explain why a VM is on its host, or why it is waiting.").forViewers();
+                    "/vms/{vm}/explanation",
+                    Explanation.class,
+                    "Explain why a VM is on its host, or why it is waiting.")
+            .forViewers();
     public static final Operation<Void, Balance> BALANCE = Operation.get(
                     "/rebalance",
                     Balance.class,
                     "List the migrations that would balance the cluster. With ?force=true, include those that"
                             + " break network connections.")
             .withQuorum()
-            .withFlag("force").forViewers();
+            .withFlag("force")
+            .forViewers();
     public static final Operation<Void, Balance> REBALANCE = Operation.post(
                     "/rebalance",
                     Void.class,
@@ -56,8 +62,9 @@ public final class Upkeep {
             .asJob()
             .withoutGcHold();
 
-    public static final Operation<Void, Setting[]> SETTINGS =
-            Operation.get("/settings", Setting[].class, "List the cluster settings.").forViewers();
+    public static final Operation<Void, Setting[]> SETTINGS = Operation.get(
+                    "/settings", Setting[].class, "List the cluster settings.")
+            .forViewers();
     public static final Operation<Value, Setting> SET =
             Operation.post("/settings/{setting}", Value.class, Setting.class, "Change a cluster setting.");
     public static final Operation<Labels, Labels> LABEL = Operation.post(

@@ -12,7 +12,8 @@ public final class Uploads {
                     "Start or resume the upload of a file. No upload is needed if the node can read the same"
                             + " file at its path.")
             .withoutAudit()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<byte[], State> PUT = Operation.post(
                     "/uploads/{upload}/parts",
                     byte[].class,
@@ -20,7 +21,8 @@ public final class Uploads {
                     "Upload up to 4 MiB at ?offset=N. Send parts in ascending order; skipped ranges read as zeros.")
             .withParameter("offset", long.class)
             .withoutAudit()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Void, Part> GET = Operation.get(
                     "/uploads/{upload}/parts",
                     Part.class,
@@ -33,11 +35,13 @@ public final class Uploads {
                     "Complete an upload, and set the file's size to ?size=N bytes.")
             .withParameter("size", long.class)
             .withoutAudit()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/uploads/{upload}", Named.class, "Delete an uploaded file from the node.")
             .withoutAudit()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     private Uploads() {}
 

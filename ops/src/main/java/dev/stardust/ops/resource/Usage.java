@@ -5,7 +5,8 @@ import java.util.List;
 /** The API operation that reports the disk usage of the cluster. */
 public final class Usage {
     public static final Operation<Void, DiskSpace> GET = Operation.get(
-            "/usage", DiskSpace.class, "Return the logical size of all data, its stored size, and their ratio.").forViewers();
+                    "/usage", DiskSpace.class, "Return the logical size of all data, its stored size, and their ratio.")
+            .forViewers();
 
     private Usage() {}
 

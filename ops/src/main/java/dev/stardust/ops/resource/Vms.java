@@ -10,42 +10,52 @@ import java.util.Map;
 
 /** The API operations for VMs. Any node accepts them for a VM on any host. */
 public final class Vms {
-    public static final Operation<Void, Vm[]> LIST = Operation.get("/vms", Vm[].class, "List all VMs.").forViewers();
+    public static final Operation<Void, Vm[]> LIST =
+            Operation.get("/vms", Vm[].class, "List all VMs.").forViewers();
     public static final Operation<JsonNode, Deployments.Plan> RUN = Operation.post(
                     "/vms",
                     JsonNode.class,
                     Deployments.Plan.class,
                     "Create and start one VM. The body has the fields of a VM in a deployment file, plus 'host'"
                             + " to choose the host and 'remove' to remove the VM when it exits.")
-            .asJob().forOperators();
-    public static final Operation<Void, Details> GET =
-            Operation.get("/vms/{vm}", Details.class, "Return a VM's state and configuration.").forViewers();
+            .asJob()
+            .forOperators();
+    public static final Operation<Void, Details> GET = Operation.get(
+                    "/vms/{vm}", Details.class, "Return a VM's state and configuration.")
+            .forViewers();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/vms/{vm}",
                     Named.class,
                     "Remove a VM. A VM that is running or whose host is dead requires ?force=true.")
-            .withFlag("force").forOperators();
+            .withFlag("force")
+            .forOperators();
     public static final Operation<Void, Device[]> DEVICES = Operation.get(
-            "/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.").forViewers();
+                    "/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.")
+            .forViewers();
     public static final Operation<Void, Named> START =
             act("start", "Start a VM that is not running.").withoutQuorum().forOperators();
-    public static final Operation<Void, Named> STOP =
-            act("stop", "Stop a VM immediately, without a guest shutdown.").withoutQuorum().forOperators();
+    public static final Operation<Void, Named> STOP = act("stop", "Stop a VM immediately, without a guest shutdown.")
+            .withoutQuorum()
+            .forOperators();
     public static final Operation<Void, Named> SHUT_DOWN = act(
                     "shut-down", "Shut a VM down through its guest agent. The main command gets ?time=SECONDS to exit.")
             .withParameter(Vms.TIME, int.class)
-            .withoutQuorum().forOperators();
+            .withoutQuorum()
+            .forOperators();
     public static final Operation<Void, Named> POWER_BUTTON = act(
                     "power-button", "Press the VM's power button, which asks the guest to shut down.")
-            .withoutQuorum().forOperators();
-    public static final Operation<Void, Named> PAUSE =
-            act("pause", "Pause a VM. It keeps its memory, but uses no CPU.").withoutQuorum().forOperators();
+            .withoutQuorum()
+            .forOperators();
+    public static final Operation<Void, Named> PAUSE = act("pause", "Pause a VM. It keeps its memory, but uses no CPU.")
+            .withoutQuorum()
+            .forOperators();
     public static final Operation<Void, Named> UNPAUSE =
             act("unpause", "Resume a paused VM.").withoutQuorum().forOperators();
     public static final Operation<Void, Named> SLEEP = act(
                     "sleep",
                     "Save a VM to its host's disk and free its memory, until a connection or a command wakes it.")
-            .withoutQuorum().forOperators();
+            .withoutQuorum()
+            .forOperators();
     public static final Operation<Void, Named> WAKE =
             act("wake", "Resume a sleeping VM.").withoutQuorum().forOperators();
     public static final Operation<Balloon, Ballooned> BALLOON = Operation.post(
@@ -54,20 +64,23 @@ public final class Vms {
                     Ballooned.class,
                     "Set the size of a VM's memory balloon: the total memory that the guest is asked to return"
                             + " to the host.")
-            .withoutQuorum().forOperators();
+            .withoutQuorum()
+            .forOperators();
     public static final Operation<Migrate, Migration> MIGRATE = Operation.post(
                     "/vms/{vm}/migrate",
                     Migrate.class,
                     Migration.class,
                     "Move a VM to another host, live if it is running.")
             .asJob()
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     public static final Operation<Void, Named> CANCEL_MIGRATION = Operation.delete(
                     "/vms/{vm}/migrate",
                     Named.class,
                     "Cancel a VM's migration. Responds once the VM is known to stay on its source host.")
-            .withoutGcHold().forOperators();
+            .withoutGcHold()
+            .forOperators();
 
     /** The query parameter of {@link #SHUT_DOWN} that sets the grace period in seconds. */
     public static final String TIME = "time";

@@ -4,21 +4,30 @@ import java.util.List;
 
 /** The API operations for named volumes and their snapshots. */
 public final class Volumes {
-    public static final Operation<Void, Volume[]> LIST = Operation.get("/volumes", Volume[].class, "List all volumes.").forViewers();
-    public static final Operation<Void, Volume> GET =
-            Operation.get("/volumes/{volume}", Volume.class, "Return one volume.").forViewers();
+    public static final Operation<Void, Volume[]> LIST =
+            Operation.get("/volumes", Volume[].class, "List all volumes.").forViewers();
+    public static final Operation<Void, Volume> GET = Operation.get(
+                    "/volumes/{volume}", Volume.class, "Return one volume.")
+            .forViewers();
     public static final Operation<Create, Volume> CREATE = Operation.post(
-            "/volumes", Create.class, Volume.class, "Create a volume. Its disk is created when a VM first uses it.").forOperators();
+                    "/volumes",
+                    Create.class,
+                    Volume.class,
+                    "Create a volume. Its disk is created when a VM first uses it.")
+            .forOperators();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
-            "/volumes/{volume}",
-            Named.class,
-            "Remove a volume and all its data, or remove a volume snapshot. The volume must not be"
-                    + " attached to a VM.").forOperators();
-    public static final Operation<Void, Moment[]> SNAPSHOTS =
-            Operation.get("/volume-snapshots", Moment[].class, "List all volume snapshots, oldest first.").forViewers();
+                    "/volumes/{volume}",
+                    Named.class,
+                    "Remove a volume and all its data, or remove a volume snapshot. The volume must not be"
+                            + " attached to a VM.")
+            .forOperators();
+    public static final Operation<Void, Moment[]> SNAPSHOTS = Operation.get(
+                    "/volume-snapshots", Moment[].class, "List all volume snapshots, oldest first.")
+            .forViewers();
     public static final Operation<Keep, Moment> SNAPSHOT = Operation.post(
                     "/volumes/{volume}/snapshots", Keep.class, Moment.class, "Create a snapshot of a volume.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Void, Moment> EXPORT = Operation.post(
                     "/volumes/{volume}/export",
                     Void.class,
@@ -32,22 +41,26 @@ public final class Volumes {
                     Copies.class,
                     Volume[].class,
                     "Create new volumes as clones of a volume or volume snapshot.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<FromFile, Volume> IMPORT = Operation.post(
                     "/volumes/{volume}/import",
                     FromFile.class,
                     Volume.class,
                     "Create a volume from a directory, a tar file or an ext4 disk image.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<GoBack, WentBack> RESET = Operation.post(
                     "/volumes/{volume}/reset",
                     GoBack.class,
                     WentBack.class,
                     "Reset a volume to its initial contents or to a snapshot.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
     public static final Operation<Resize, Volume> RESIZE = Operation.post(
                     "/volumes/{volume}/resize", Resize.class, Volume.class, "Increase the size of a volume.")
-            .asJob().forOperators();
+            .asJob()
+            .forOperators();
 
     private Volumes() {}
 

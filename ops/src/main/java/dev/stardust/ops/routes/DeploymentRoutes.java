@@ -19,9 +19,15 @@ import java.util.Set;
 record DeploymentRoutes(
         DeploymentService deployments, DeploymentViews views, DeploymentChanges changes, VmStarter starter) {
     void addTo(Routes routes) {
-        routes.on(Deployments.VALIDATE, call -> deployments.validate(name(call), call.body(), overrides(call), call.caller()))
-                .on(Deployments.PLAN, call -> deployments.plan(name(call), call.body(), revision(call), false, call.caller()))
-                .on(Deployments.KEEP_PLAN, call -> deployments.plan(name(call), call.body(), revision(call), true, call.caller()))
+        routes.on(
+                        Deployments.VALIDATE,
+                        call -> deployments.validate(name(call), call.body(), overrides(call), call.caller()))
+                .on(
+                        Deployments.PLAN,
+                        call -> deployments.plan(name(call), call.body(), revision(call), false, call.caller()))
+                .on(
+                        Deployments.KEEP_PLAN,
+                        call -> deployments.plan(name(call), call.body(), revision(call), true, call.caller()))
                 .on(
                         Deployments.APPLY,
                         call -> deployments.apply(call.word("plan"), RequestAudit.caller(call), call.job()))
@@ -61,7 +67,8 @@ record DeploymentRoutes(
     }
 
     private static DeployOverrides overrides(Call<String> file) {
-        return DeployOverrides.parse(file.word("name", null), file.all("port")).withNetwork(file.caller().defaultNetwork());
+        return DeployOverrides.parse(file.word("name", null), file.all("port"))
+                .withNetwork(file.caller().defaultNetwork());
     }
 
     private static String name(Call<String> file) {

@@ -128,6 +128,7 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
                     : done.thenCompose(before -> deployments.deployOnly(
                                     last.getValue().noted("change of secret " + secret.name()),
                                     rolled,
+                                    job.caller(),
                                     plan -> job.partial(new Stored(
                                             secret.name(), secret.version(), List.of(), List.of(), plan.news()))))
                             .thenAccept(plan -> restarted.addAll(rolled));

@@ -1,8 +1,8 @@
 package dev.stardust.ops.vm;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.ops.access.SpecRights;
 import dev.stardust.ops.api.Caller;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Resizes;
@@ -72,8 +72,7 @@ public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
     }
 
     public CompletionStage<Resized> add(String name, Resizes.AddDevice request, Caller caller) {
-        return change(
-                name, request.timeoutS(), (picture, vm) -> {
+        return change(name, request.timeoutS(), (picture, vm) -> {
             ResolvedSpec next = edits.withDevice(picture, vm.spec(), request);
             SpecRights.requireChange(caller, vm.spec(), next);
             return vm.resized(next);

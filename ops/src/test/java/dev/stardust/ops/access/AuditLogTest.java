@@ -1,17 +1,18 @@
 package dev.stardust.ops.access;
 
-import java.nio.file.Files;
-import java.util.stream.IntStream;
-import java.time.Duration;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import java.util.List;
-import dev.stardust.ops.resource.Tokens;
-import java.nio.file.Path;
-import java.time.Instant;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Test;
+
+import dev.stardust.ops.resource.Tokens;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class AuditLogTest {
     private static final Instant DAY = Instant.parse("2026-03-10T12:00:00Z");
@@ -20,11 +21,22 @@ class AuditLogTest {
     Path directory;
 
     private static Tokens.AuditRecord record(int day, String token) {
-        return new Tokens.AuditRecord(DAY.plus(Duration.ofDays(day)).toString(), "a", token, "127.0.0.1", null, "POST /vms", "day " + day, "accepted", null);
+        return new Tokens.AuditRecord(
+                DAY.plus(Duration.ofDays(day)).toString(),
+                "a",
+                token,
+                "127.0.0.1",
+                null,
+                "POST /vms",
+                "day " + day,
+                "accepted",
+                null);
     }
 
     private static List<String> read(AuditLog log, String token, int limit) throws IOException {
-        return log.read(Instant.EPOCH, Instant.MAX, token, limit).stream().map(Tokens.AuditRecord::name).toList();
+        return log.read(Instant.EPOCH, Instant.MAX, token, limit).stream()
+                .map(Tokens.AuditRecord::name)
+                .toList();
     }
 
     @Test

@@ -1,25 +1,26 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.vm.device.DeviceKinds;
-import java.util.Set;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.security.Grants;
+import dev.stardust.cluster.security.Role;
+import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.snapshot.RecordFields;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.DeployOverrides;
-import java.util.Map;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.ops.api.Caller;
-import dev.stardust.cluster.security.Grants;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
-import dev.stardust.cluster.security.Role;
-import dev.stardust.ops.snapshot.RecordFields;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import java.util.function.BiPredicate;
 
 /** A new field of a VM fails here until it is listed as harmless, or as one that {@link SpecRights} checks. */
 class SpecRightsTest {
@@ -36,10 +37,12 @@ class SpecRightsTest {
             """;
 
     /** Records that describe only the inside of a guest. */
-    private static final String HARMLESS_RECORDS = "workload.health. workload.setup. workload.stored.file. extras.shape. extras.hardware. extras.persistentMemory.";
+    private static final String HARMLESS_RECORDS =
+            "workload.health. workload.setup. workload.stored.file. extras.shape. extras.hardware. extras.persistentMemory.";
 
     /** No request can set these. They come from an image, or from a snapshot or a trusted bundle that the caller may use. */
-    private static final String RESOLVED = "base memory state disks.manifest disks.image disks.wanted extras.volumes.content linux.";
+    private static final String RESOLVED =
+            "base memory state disks.manifest disks.image disks.wanted extras.volumes.content linux.";
 
     /** Checked, or usable only together with a checked field. */
     private static final String REACHING =
@@ -49,39 +52,68 @@ class SpecRightsTest {
             extras.volumes.name workload.stored.secret networks.cluster.networks
             """;
 
-    private static final Grants ALL = new Grants(List.of("/srv"), List.of("br0"), List.of("8000-8099"), null, true, true);
+    private static final Grants ALL =
+            new Grants(List.of("/srv"), List.of("br0"), List.of("8000-8099"), null, true, true);
 
     private static Caller operator(String prefix, Grants grants) {
         return new Caller("ann", "1", Role.OPERATOR, prefix, grants);
     }
 
     private static ResolvedSpec vm(String fields, String network) {
-        VmSpec vm = DeploymentSpec.parse("d.yaml", "name: d\nvms: [{name: own, " + fields + "}]", Map.of(), DeployOverrides.NONE.withNetwork(network)).vms().get(0);
-        return ResolvedSpec.builder().name(vm.name()).boot(vm.boot()).extras(vm.extras()).hypervisor(vm.hypervisor())
+        VmSpec vm = DeploymentSpec.parse(
+                        "d.yaml",
+                        "name: d\nvms: [{name: own, " + fields + "}]",
+                        Map.of(),
+                        DeployOverrides.NONE.withNetwork(network))
+                .vms()
+                .get(0);
+        return ResolvedSpec.builder()
+                .name(vm.name())
+                .boot(vm.boot())
+                .extras(vm.extras())
+                .hypervisor(vm.hypervisor())
                 .workload(vm.workload())
-                .networks(vm.networks().stream().map(nic -> new ResolvedSpec.Nic(nic.bridge(), nic.mac(), nic.mtu(), 0, nic.ports(), null, nic.cluster())).toList())
+                .networks(vm.networks().stream()
+                        .map(nic -> new ResolvedSpec.Nic(
+                                nic.bridge(), nic.mac(), nic.mtu(), 0, nic.ports(), null, nic.cluster()))
+                        .toList())
                 .build();
     }
 
     private static void assertRefused(Caller caller, ResolvedSpec vm, String reason) {
-        String message = assertThrows(ClusterException.class, () -> SpecRights.require(caller, vm), reason).getMessage();
+        String message = assertThrows(ClusterException.class, () -> SpecRights.require(caller, vm), reason)
+                .getMessage();
         assertTrue(message.contains(reason), message);
     }
 
     @Test
     void everyFieldAndDeviceIsClassified() {
-        List<String> listed = List.of(String.join(" ", HARMLESS, HARMLESS_RECORDS, RESOLVED, REACHING).strip().split("\\s+"));
+        List<String> listed = List.of(String.join(" ", HARMLESS, HARMLESS_RECORDS, RESOLVED, REACHING)
+                .strip()
+                .split("\\s+"));
         Set<String> fields = RecordFields.of(vm("", null)).keySet();
-        BiPredicate<String, String> names = (entry, field) -> entry.endsWith(".") ? field.startsWith(entry) : field.equals(entry);
+        BiPredicate<String, String> names =
+                (entry, field) -> entry.endsWith(".") ? field.startsWith(entry) : field.equals(entry);
 
-        assertEquals(List.of(), fields.stream().filter(field -> listed.stream().noneMatch(entry -> names.test(entry, field))).toList());
-        assertEquals(List.of(), listed.stream().filter(entry -> fields.stream().noneMatch(field -> names.test(entry, field))).toList());
-        assertEquals("rng, vsock, balloon, cd and console", DeviceKinds.names(), "of these, only vsock reaches the host");
+        assertEquals(
+                List.of(),
+                fields.stream()
+                        .filter(field -> listed.stream().noneMatch(entry -> names.test(entry, field)))
+                        .toList());
+        assertEquals(
+                List.of(),
+                listed.stream()
+                        .filter(entry -> fields.stream().noneMatch(field -> names.test(entry, field)))
+                        .toList());
+        assertEquals(
+                "rng, vsock, balloon, cd and console", DeviceKinds.names(), "of these, only vsock reaches the host");
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock =
-            """
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
             kernel: /srv                                    | --allow-dir
             kernel: /srv, initrd: /srv                      | --allow-dir
             image: a, secrets: {key: /srv}                  | --allow-dir
@@ -98,8 +130,10 @@ class SpecRightsTest {
     }
 
     @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock =
-            """
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
             vsock: true                                         | only for administrators
             image: a, volumes: [{folder: /srv/link, path: /a}]  | /srv/link
             kernel: /srv, initrd: /etc/shadow                   | /etc/shadow
@@ -121,7 +155,8 @@ class SpecRightsTest {
         for (String fields : List.of("networks: [{}]", "ports: ['80:80']", "networks: [{ports: ['80:80']}]")) {
             ResolvedSpec vm = vm(fields, caller.defaultNetwork());
             SpecRights.require(caller, vm);
-            assertEquals(List.of("own-default"), vm.clusterInterface().orElseThrow().networks());
+            assertEquals(
+                    List.of("own-default"), vm.clusterInterface().orElseThrow().networks());
         }
         assertRefused(caller, vm("networks: [{type: nat}]", caller.defaultNetwork()), "--allow-nat");
     }
@@ -132,7 +167,9 @@ class SpecRightsTest {
         Caller caller = operator("", Grants.NONE);
 
         SpecRights.requireChange(caller, nat, vm("networks: [{type: nat}], rng: true", null));
-        assertThrows(ClusterException.class, () -> SpecRights.requireChange(caller, nat, vm("networks: [{type: nat}], vsock: true", null)));
+        assertThrows(
+                ClusterException.class,
+                () -> SpecRights.requireChange(caller, nat, vm("networks: [{type: nat}], vsock: true", null)));
         assertThrows(ClusterException.class, () -> SpecRights.requireControl(caller, nat));
     }
 }

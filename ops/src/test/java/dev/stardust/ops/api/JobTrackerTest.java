@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.JobTracker.Limit;
 import java.util.HashSet;
 import java.util.Set;
@@ -36,16 +37,19 @@ class JobTrackerTest {
         Set<String> initials = new HashSet<>();
         Job last;
         do {
-            last = tracker.start("request", "ann", job -> new CompletableFuture<>());
+            last = tracker.start(
+                    "request", "ann", Caller.ADMINISTRATOR, Role.ADMINISTRATOR, job -> new CompletableFuture<>());
         } while (initials.add(last.id().substring(0, 1)));
         String shared = last.id().substring(0, 1);
 
-        assertSame(last, tracker.get(last.id().substring(0, 13)));
+        assertSame(last, tracker.get(last.id().substring(0, 13), Caller.ADMINISTRATOR));
         assertEquals(
                 ErrorCode.USAGE,
-                assertThrows(ClusterException.class, () -> tracker.get(shared)).code());
+                assertThrows(ClusterException.class, () -> tracker.get(shared, Caller.ADMINISTRATOR))
+                        .code());
         assertEquals(
                 ErrorCode.NOT_FOUND,
-                assertThrows(ClusterException.class, () -> tracker.get("x")).code());
+                assertThrows(ClusterException.class, () -> tracker.get("x", Caller.ADMINISTRATOR))
+                        .code());
     }
 }

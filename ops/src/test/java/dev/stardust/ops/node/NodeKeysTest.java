@@ -10,8 +10,10 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.ops.access.AuditLog;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Door;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.launch.TokenFile;
@@ -23,6 +25,7 @@ import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
@@ -87,7 +90,7 @@ class NodeKeysTest {
                 "127.0.0.1:" + port,
                 JoinToken.of(cluster.authority(), Instant.now().plusSeconds(600))
                         .text());
-        try (ApiServer api = new ApiServer(member, cluster);
+        try (ApiServer api = new ApiServer(member, doorOf(settings("cluster"), cluster));
                 NodeService node =
                         new NodeService(settings, new Identity("new-1", "", ""), own, WorkerLauncher.processes())) {
             api.start("127.0.0.1", port);
@@ -120,9 +123,20 @@ class NodeKeysTest {
         assertEquals(TlsStage.SPEAKS, keys.stage());
         assertEquals(
                 ErrorCode.REFUSED,
-                assertThrows(ClusterException.class, () -> securing.token(60)).code());
+                assertThrows(ClusterException.class, () -> new JoinTokens(null, keys, null)
+                                .create(new Clusters.Lifetime(60)))
+                        .code());
 
         keys.adopt(authority, TlsStage.REQUIRES);
         assertEquals(TlsStage.REQUIRES, new NodeKeys(settings, "").stage());
+    }
+
+    /** Returns the door of a node that is in no cluster. */
+    static Door doorOf(Settings settings, NodeKeys keys) {
+        return new NodeDoor(
+                settings,
+                keys,
+                new ClusterSession(settings, keys, new Identity("node-1", "", ""), null),
+                new AuditLog(settings.data().resolve("audit"), Clock.systemUTC(), () -> 0));
     }
 }

@@ -1,50 +1,51 @@
 package dev.stardust.ops.node;
 
-import java.util.function.Function;
-import java.nio.file.Files;
-import java.util.stream.IntStream;
-import java.util.stream.Collectors;
-import java.nio.charset.StandardCharsets;
-import java.io.InputStream;
-import java.util.Comparator;
-import java.util.ArrayList;
-import java.util.Set;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import java.net.URI;
-import java.util.Objects;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Stream;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.HashMap;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.concurrent.CompletionStage;
-import java.io.IOException;
-import dev.stardust.ops.api.ApiServer;
-import java.nio.file.Path;
-import java.util.Map;
-import org.junit.jupiter.api.Timeout;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.FileMark;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Tokens;
+import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.resource.Volumes;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
+import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.lang.reflect.Type;
-import java.lang.reflect.ParameterizedType;
-import dev.stardust.ops.resource.Operation;
-import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.ops.resource.Tokens;
-import dev.stardust.ops.resource.Nodes;
-import dev.stardust.ops.resource.Volumes;
-import dev.stardust.ops.resource.Images;
-import dev.stardust.ops.resource.Uploads;
-import dev.stardust.ops.resource.FileMark;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Calls every route of a real node's access control with each kind of token. The handlers only report that they were
@@ -55,7 +56,8 @@ class RouteRightsTest {
     private static final int REACHED = 409;
     private static final int UNAUTHORIZED = 401;
     private static final int FORBIDDEN = 403;
-    private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private static final HttpClient HTTP =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private static final Map<String, String> TOKENS = new HashMap<>();
 
     @TempDir
@@ -68,7 +70,13 @@ class RouteRightsTest {
 
     @BeforeAll
     static void start() throws Exception {
-        node = EmbeddedNode.start("--data", folder.toString(), "--name", "one", "--port-base", Integer.toString(LocalCluster.freePortBase(1)));
+        node = EmbeddedNode.start(
+                "--data",
+                folder.toString(),
+                "--name",
+                "one",
+                "--port-base",
+                Integer.toString(LocalCluster.freePortBase(1)));
         await(node.ask(Nodes.INIT, null, "secure", "true"));
         create("expired", "administrator", 1, null);
         Stream.of("viewer", "operator", "administrator").forEach(role -> create(role, role, null, null));
@@ -76,15 +84,21 @@ class RouteRightsTest {
         create("limited", "operator", null, "own");
         await(node.ask(Tokens.REVOKE, null, "token", "revoked"));
         Routes routes = new Routes();
-        node.service().routes().operations().forEach(operation -> routes.on(operation, call -> {
-            throw new ClusterException(ErrorCode.CONFLICT, "reached");
-        }));
+        node.service()
+                .routes()
+                .operations()
+                .forEach(operation -> routes.on(operation, call -> {
+                    throw new ClusterException(ErrorCode.CONFLICT, "reached");
+                }));
         port = LocalCluster.freePortBase(1);
         stubs = new ApiServer(routes, node.service().door());
         stubs.start("127.0.0.1", port);
         real = new ApiServer(node.service().routes(), node.service().door());
         real.start("127.0.0.1", port + 1);
-        LocalCluster.await("the token has expired", 60_000, () -> send(port, "GET", "/vms", null, TOKENS.get("expired")).statusCode() == UNAUTHORIZED);
+        LocalCluster.await(
+                "the token has expired",
+                60_000,
+                () -> send(port, "GET", "/vms", null, TOKENS.get("expired")).statusCode() == UNAUTHORIZED);
     }
 
     @AfterAll
@@ -98,41 +112,63 @@ class RouteRightsTest {
     }
 
     private static void create(String name, String role, Integer seconds, String prefix) {
-        TOKENS.put(name, await(node.ask(Tokens.CREATE, new Tokens.Create(name, role, seconds, prefix, null))).token());
+        TOKENS.put(
+                name,
+                await(node.ask(Tokens.CREATE, new Tokens.Create(name, role, seconds, prefix, null)))
+                        .token());
     }
 
     private static HttpResponse<String> send(int to, String method, String path, String body, String token) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + to + "/v1" + path))
-                .method(method, body == null ? HttpRequest.BodyPublishers.noBody() : HttpRequest.BodyPublishers.ofString(body))
+                .method(
+                        method,
+                        body == null ? HttpRequest.BodyPublishers.noBody() : HttpRequest.BodyPublishers.ofString(body))
                 .header(ApiServer.ASKER, "mallory");
-        return HTTP.sendAsync((token == null ? request : request.header("Authorization", "Bearer " + token)).build(), HttpResponse.BodyHandlers.ofString()).join();
+        return HTTP.sendAsync(
+                        (token == null ? request : request.header("Authorization", "Bearer " + token)).build(),
+                        HttpResponse.BodyHandlers.ofString())
+                .join();
     }
 
     private static HttpResponse<String> call(Operation<?, ?> operation, String token, String inPath, String inBody) {
-        return send(port, operation.method(), operation.path().replaceAll("\\{\\w+}", inPath),
-                operation.request() == Void.class ? null : Api.JSON.valueToTree(sample(operation.request(), inBody)).toString(), TOKENS.get(token));
+        return send(
+                port,
+                operation.method(),
+                operation.path().replaceAll("\\{\\w+}", inPath),
+                operation.request() == Void.class
+                        ? null
+                        : Api.JSON
+                                .valueToTree(sample(operation.request(), inBody))
+                                .toString(),
+                TOKENS.get(token));
     }
 
     /** Returns a value with that name in each text. */
     private static Object sample(Type type, String name) {
         if (type instanceof Class<?> record && record.isRecord()) {
             Map<String, Object> fields = new HashMap<>();
-            Stream.of(record.getRecordComponents()).forEach(field -> fields.put(field.getName(), sample(field.getGenericType(), name)));
+            Stream.of(record.getRecordComponents())
+                    .forEach(field -> fields.put(field.getName(), sample(field.getGenericType(), name)));
             fields.values().removeIf(Objects::isNull);
-fields.remove("upload");
+            fields.remove("upload");
             return fields;
         }
         if (type instanceof ParameterizedType list && list.getRawType() == List.class) {
             return List.of(sample(list.getActualTypeArguments()[0], name));
         }
-        return type == String.class ? name : type == JsonNode.class ? Map.of() : type == Long.class || type == Integer.class ? 1 : null;
+        return type == String.class
+                ? name
+                : type == JsonNode.class ? Map.of() : type == Long.class || type == Integer.class ? 1 : null;
     }
 
     /** Returns "yes" if the handler was reached, and "no" if a right was missing. */
     private static String outcome(HttpResponse<String> response) {
         // The server has its own handlers for jobs and for the description.
-        boolean own = response.uri().getPath().matches("/v1/(jobs.*|openapi.json)") && Set.of(200, 404).contains(response.statusCode());
-        return own || response.statusCode() == REACHED ? "yes" : response.statusCode() == FORBIDDEN ? "no" : response.statusCode() + response.body();
+        boolean own = response.uri().getPath().matches("/v1/(jobs.*|openapi.json)")
+                && Set.of(200, 404).contains(response.statusCode());
+        return own || response.statusCode() == REACHED
+                ? "yes"
+                : response.statusCode() == FORBIDDEN ? "no" : response.statusCode() + response.body();
     }
 
     @Test
@@ -140,8 +176,13 @@ fields.remove("upload");
         List<String> rows = new ArrayList<>();
         for (Operation<?, ?> operation : node.service().routes().operations()) {
             String route = operation.method() + " " + operation.path();
-            Stream.of("none", "expired", "revoked").forEach(token -> assertEquals(UNAUTHORIZED, call(operation, token, "own", "own").statusCode(), route + " " + token));
-            rows.add(String.format("%-6s %-46s %-4s %-4s %-4s %-4s %-4s %s", operation.method(), operation.path(),
+            Stream.of("none", "expired", "revoked")
+                    .forEach(token -> assertEquals(
+                            UNAUTHORIZED, call(operation, token, "own", "own").statusCode(), route + " " + token));
+            rows.add(String.format(
+                    "%-6s %-46s %-4s %-4s %-4s %-4s %-4s %s",
+                    operation.method(),
+                    operation.path(),
                     outcome(call(operation, "viewer", "own", "own")),
                     outcome(call(operation, "operator", "own", "own")),
                     outcome(call(operation, "administrator", "own", "own")),
@@ -151,55 +192,97 @@ fields.remove("upload");
         }
         rows.sort(Comparator.comparing(row -> row.substring(7, 53) + row));
         try (InputStream in = RouteRightsTest.class.getResourceAsStream("/routes/roles.txt")) {
-            List<String> table = new String(in.readAllBytes(), StandardCharsets.UTF_8).lines().filter(line -> !line.startsWith("#")).toList();
-            assertEquals("", rows.stream().filter(row -> !table.contains(row)).collect(Collectors.joining("\n")), "rows that the table lacks");
+            List<String> table = new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> !line.startsWith("#"))
+                    .toList();
+            assertEquals(
+                    "",
+                    rows.stream().filter(row -> !table.contains(row)).collect(Collectors.joining("\n")),
+                    "rows that the table lacks");
             assertEquals(table.size(), rows.size());
         }
     }
 
     @Test
     void wrongTokensAreLimitedButLockNoValidOneOut() {
-        List<Integer> statuses = IntStream.range(0, 60).mapToObj(i -> send(port + 1, "GET", "/whoami", null, "guess" + i).statusCode()).toList();
+        List<Integer> statuses = IntStream.range(0, 60)
+                .mapToObj(
+                        i -> send(port + 1, "GET", "/whoami", null, "guess" + i).statusCode())
+                .toList();
 
         assertEquals(UNAUTHORIZED, statuses.get(0));
         assertTrue(statuses.contains(429), statuses::toString);
-        assertTrue(send(port + 1, "GET", "/whoami", null, TOKENS.get("viewer")).body().contains("\"role\":\"viewer\""));
+        assertTrue(send(port + 1, "GET", "/whoami", null, TOKENS.get("viewer"))
+                .body()
+                .contains("\"role\":\"viewer\""));
     }
 
     @Test
     void aLimitedTokenSeesAndUsesOnlyItsOwnObjects() throws IOException {
         String limited = TOKENS.get("limited");
         await(node.ask(Volumes.CREATE, new Volumes.Create("other", "16MiB", null, null)));
-        assertEquals(200, send(port + 1, "POST", "/volumes", "{\"name\": \"own-data\", \"size\": \"16MiB\"}", limited).statusCode());
+        assertEquals(
+                200,
+                send(port + 1, "POST", "/volumes", "{\"name\": \"own-data\", \"size\": \"16MiB\"}", limited)
+                        .statusCode());
         send(port + 1, "POST", "/volumes/other/resize", "{\"size\": \"32MiB\"}", TOKENS.get("operator"));
 
-        assertEquals(List.of("own-data"), Api.JSON.readTree(send(port + 1, "GET", "/volumes", null, limited).body()).findValuesAsText("name"));
+        assertEquals(
+                List.of("own-data"),
+                Api.JSON
+                        .readTree(
+                                send(port + 1, "GET", "/volumes", null, limited).body())
+                        .findValuesAsText("name"));
         assertFalse(send(port + 1, "GET", "/events", null, limited).body().contains("other"));
-        assertTrue(send(port + 1, "GET", "/events", null, TOKENS.get("viewer")).body().contains("\"by\":\"token operator@127.0.0.1\""));
+        assertTrue(send(port + 1, "GET", "/events", null, TOKENS.get("viewer"))
+                .body()
+                .contains("\"by\":\"token operator@127.0.0.1\""));
         assertEquals("[]", send(port + 1, "GET", "/jobs", null, limited).body());
-        String job = Api.JSON.readTree(send(port + 1, "GET", "/jobs", null, TOKENS.get("viewer")).body()).findValue("job").asText();
-        assertEquals(FORBIDDEN, send(port + 1, "GET", "/jobs/" + job, null, TOKENS.get("viewer")).statusCode());
+        String job = Api.JSON
+                .readTree(send(port + 1, "GET", "/jobs", null, TOKENS.get("viewer"))
+                        .body())
+                .findValue("job")
+                .asText();
+        assertEquals(
+                FORBIDDEN,
+                send(port + 1, "GET", "/jobs/" + job, null, TOKENS.get("viewer"))
+                        .statusCode());
         assertEquals(404, send(port + 1, "GET", "/jobs/" + job, null, limited).statusCode());
     }
 
     @Test
     void anOperatorImportsOnlyItsOwnUploads() throws IOException {
         Path secret = Files.writeString(folder.resolve("secret"), "of the host");
-        String file = Api.JSON.writeValueAsString(new Uploads.File("secret", secret.toString(), FileMark.of(secret), null, 0));
-        JsonNode upload = Api.JSON.readTree(send(port + 1, "POST", "/uploads", file, TOKENS.get("operator")).body());
-        Function<String, String> request = path -> Api.JSON.valueToTree(new Images.Import("own", path, null)).toString();
+        String file = Api.JSON.writeValueAsString(
+                new Uploads.File("secret", secret.toString(), FileMark.of(secret), null, 0));
+        JsonNode upload = Api.JSON.readTree(
+                send(port + 1, "POST", "/uploads", file, TOKENS.get("operator")).body());
+        Function<String, String> request = path ->
+                Api.JSON.valueToTree(new Images.Import("own", path, null)).toString();
 
-        assertEquals(REACHED, send(port, "POST", "/images", request.apply(upload.path("path").asText()), TOKENS.get("operator")).statusCode());
+        assertEquals(
+                REACHED,
+                send(port, "POST", "/images", request.apply(upload.path("path").asText()), TOKENS.get("operator"))
+                        .statusCode());
         assertEquals(0, Files.size(Path.of(upload.path("path").asText())));
-        assertEquals(FORBIDDEN, send(port, "POST", "/images", request.apply(secret.toString()), TOKENS.get("operator")).statusCode());
-        assertEquals(FORBIDDEN, send(port, "POST", "/images", request.apply(upload.path("path").asText()), TOKENS.get("limited")).statusCode());
+        assertEquals(
+                FORBIDDEN,
+                send(port, "POST", "/images", request.apply(secret.toString()), TOKENS.get("operator"))
+                        .statusCode());
+        assertEquals(
+                FORBIDDEN,
+                send(port, "POST", "/images", request.apply(upload.path("path").asText()), TOKENS.get("limited"))
+                        .statusCode());
     }
 
     @Test
     void aRevocationEndsAStreamAndTheAuditLogNamesTheToken() throws Exception {
         create("brief", "viewer", null, null);
         HttpResponse<InputStream> stream = HTTP.send(
-                HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + (port + 1) + "/v1/events/stream")).header("Authorization", "Bearer " + TOKENS.get("brief")).build(),
+                HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + (port + 1) + "/v1/events/stream"))
+                        .header("Authorization", "Bearer " + TOKENS.get("brief"))
+                        .build(),
                 HttpResponse.BodyHandlers.ofInputStream());
         send(port + 1, "DELETE", "/tokens/brief", null, TOKENS.get("brief"));
         send(port + 1, "DELETE", "/tokens/brief", null, TOKENS.get("administrator"));
@@ -207,7 +290,8 @@ fields.remove("upload");
         try (InputStream in = stream.body()) {
             assertFalse(new String(in.readAllBytes(), StandardCharsets.UTF_8).contains("revoke token brief"));
         }
-        assertEquals(List.of("brief mallory refused", "administrator mallory accepted"),
+        assertEquals(
+                List.of("brief mallory refused", "administrator mallory accepted"),
                 await(node.ask(Tokens.AUDIT, null)).records().stream()
                         .filter(record -> record.request().equals("DELETE /tokens/brief"))
                         .map(record -> record.token() + " " + record.user() + " " + record.result())

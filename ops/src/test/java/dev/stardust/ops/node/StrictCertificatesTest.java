@@ -6,7 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.HostKey;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.api.ApiServer;
@@ -16,11 +18,14 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.CredentialsEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -77,10 +82,66 @@ class StrictCertificatesTest {
         NodeKeys keys = new NodeKeys(settings, "token");
         keys.adopt(Authority.make("cluster", Instant.now()));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, keys)) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
             api.start("127.0.0.1", port);
             connectStrictly(port, settings.data().resolve(TokenFile.AUTHORITY));
         }
+    }
+
+    @Test
+    void aClientThatAsksForItsNameGetsTheOperatorsCertificate() throws Exception {
+        Settings settings = settings("own");
+        NodeKeys keys = new NodeKeys(settings, "token");
+        keys.adopt(Authority.make("cluster", Instant.now()));
+        Path certificate = settings.data().resolve("api-certificate.pem");
+        Path key = settings.data().resolve("api-key.pem");
+        int port = LocalCluster.freePortBase(1);
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
+            api.start("127.0.0.1", port);
+            for (String type : List.of("rsa:2048", "ec -pkeyopt ec_paramgen_curve:P-256")) {
+                Tool.run(
+                        "openssl",
+                        "for a test",
+                        List.of(
+                                ("openssl req -x509 -nodes -subj /CN=own -addext subjectAltName=DNS:*.example.test -newkey "
+                                                + type + " -keyout " + key + " -out " + certificate)
+                                        .split(" ")));
+
+                Tool.run(
+                        "openssl",
+                        "for a test",
+                        List.of(
+                                ("openssl s_client -verify_return_error -servername api.example.test -connect 127.0.0.1:"
+                                                + port + " -CAfile " + certificate)
+                                        .split(" ")));
+                connectStrictly(port, settings.data().resolve(TokenFile.AUTHORITY));
+            }
+        }
+        Files.writeString(key, HostKey.create().secretText());
+        assertTrue(assertThrows(ClusterException.class, () -> NodeKeysTest.doorOf(settings, keys))
+                .getMessage()
+                .contains("does not belong"));
+    }
+
+    @Test
+    void afterARotationClientsOfBothAuthoritiesConnect() throws IOException {
+        Settings settings = settings("rotated");
+        NodeKeys keys = new NodeKeys(settings, "old");
+        Authority first = Authority.make("first", Instant.now());
+        Authority second = Authority.make("second", Instant.now());
+        keys.adopt(first);
+        keys.rotate(new CredentialsEntry(
+                2, "token", second.secretText(), first.crossSign(second, Instant.now(), Duration.ofDays(1))));
+        keys.rotate(new CredentialsEntry(1, "earlier", null, null));
+
+        NodeKeys restarted = new NodeKeys(settings, TokenFile.loadOrCreate(settings.tokenFile()));
+        int port = LocalCluster.freePortBase(1);
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, restarted))) {
+            api.start("127.0.0.1", port);
+            connectStrictly(port, settings.data().resolve(TokenFile.AUTHORITY));
+            assertAnswers(port, Trust.of(Files.writeString(dir.resolve("first.pem"), first.publicText())));
+        }
+        assertEquals(second.fingerprint(), restarted.authority().fingerprint());
     }
 
     /** Returns an authority as older versions created it: without key identifiers. */
@@ -137,7 +198,7 @@ class StrictCertificatesTest {
         assertNotEquals(Files.readString(oldCopy), Files.readString(published));
         assertEquals("rw-r-----", PosixFilePermissions.toString(Files.getPosixFilePermissions(published)));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, keys)) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
             api.start("127.0.0.1", port);
             connectStrictly(port, published);
             assertThrows(IOException.class, () -> connectStrictly(port, oldCopy));

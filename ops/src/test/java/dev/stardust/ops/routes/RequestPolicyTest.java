@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.resource.Tokens;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -26,6 +25,7 @@ import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Stats;
 import dev.stardust.ops.resource.Tiers;
+import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Usage;
@@ -60,7 +60,7 @@ class RequestPolicyTest {
                 Memories.class,
                 Networks.class,
                 Secrets.class,
-Tokens.class,
+                Tokens.class,
                 Nodes.class,
                 SecureBoot.class,
                 Snapshots.class,

@@ -1,6 +1,5 @@
 package dev.stardust.vm.catalog;
 
-
 /**
  * The cluster's credentials after a rotation, under the key {@code credentials/current}. The entry only carries them to
  * the hosts, which keep them in files. Internal: not part of the supported API.

@@ -11,7 +11,8 @@ import dev.stardust.cluster.security.Role;
  * @param created in ISO 8601 format
  * @param expiresMs in milliseconds since 1970, or null
  */
-public record TokenEntry(String hash, Role role, String prefix, Grants grants, String created, String createdBy, Long expiresMs) {
+public record TokenEntry(
+        String hash, Role role, String prefix, Grants grants, String created, String createdBy, Long expiresMs) {
     public boolean hasExpired(long nowMs) {
         return expiresMs != null && nowMs >= expiresMs;
     }

@@ -275,6 +275,7 @@ final class Reconciler {
             throw new NetworkException("the cluster's subnet has just changed. Try again");
         }
         routers.keySet().retainAll(picture.hosts().keySet());
+        routers.keySet().removeAll(picture.all(Kind.REMOVED).keySet());
         routers.values().removeIf(peer -> peer.address() == null);
         routers.put(host.id(), entry(stored.slot(), tunnelProblem));
         List<NetworkMember> members = NetworkMember.all(picture);

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
  * @param ports the host ports to publish instead, by the host port in the file
  * @param network the cluster network for the interfaces and ports that would use NAT by default, or null
  */
-public record DeployOverrides(String name, Map<Integer, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) String network) {
+public record DeployOverrides(
+        String name, Map<Integer, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) String network) {
     public static final DeployOverrides NONE = new DeployOverrides(null, null);
 
     private static final Pattern MAPPING = Pattern.compile("([1-9][0-9]{0,4})=([1-9][0-9]{0,4})");

@@ -69,7 +69,11 @@ final class NetworkFields {
         List<PublishedPort> ports = ports(vm);
         List<String> aliases = vm.texts("aliases", MAX_ALIASES, ClusterInterface.DNS_NAME, "a DNS name in lower case");
         List<String> egress = egress();
-        if (file.defaultNetwork != null && joined.isEmpty() && interfaces.isEmpty() && !ports.isEmpty() && !vm.has("base")) {
+        if (file.defaultNetwork != null
+                && joined.isEmpty()
+                && interfaces.isEmpty()
+                && !ports.isEmpty()
+                && !vm.has("base")) {
             join(vm, file.defaultNetwork);
         }
         if (joined.isEmpty()) {
@@ -111,7 +115,11 @@ final class NetworkFields {
     private void readEntry(FieldReader in) {
         boolean byDefault = file.defaultNetwork != null && !in.has("type") && !in.has("name") && !vm.has("base");
         String type = in.text("type", byDefault ? "cluster" : "nat", TYPE, "nat, bridged or cluster");
-        String name = in.text("name", byDefault ? file.defaultNetwork : null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
+        String name = in.text(
+                "name",
+                byDefault ? file.defaultNetwork : null,
+                ClusterInterface.NETWORK,
+                ClusterInterface.NETWORK_RULE);
         String prefix = in.flag("prefix", true) && !byDefault ? file.prefix : "";
         String bridge = in.text("bridge", null, BRIDGE, "the name of a bridge on the hosts");
         String mac = in.text("mac", null, MAC, "a MAC address with an even first byte, like 02:53:44:00:01:02");
