@@ -44,7 +44,7 @@ public record Caller(String token, String id, Role role, String prefix, Grants g
                 : (prefix.isEmpty() || prefix.endsWith("-") ? prefix : prefix + "-") + "default";
     }
 
-    /** @param what the kind of object, such as "VM" */
+    /** Fails for a name outside the prefix. {@code what} is the kind of object, such as "VM". */
     public void requireCovered(String what, String name) {
         if (name != null && !covers(name)) {
             throw forbidden("is limited to names that start with '" + prefix + "', so it cannot use the " + what + " '"

@@ -33,31 +33,26 @@ public final class Vms {
                     "/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.")
             .forViewers();
     public static final Operation<Void, Named> START =
-            act("start", "Start a VM that is not running.").withoutQuorum().forOperators();
-    public static final Operation<Void, Named> STOP = act("stop", "Stop a VM immediately, without a guest shutdown.")
-            .withoutQuorum()
-            .forOperators();
+            act("start", "Start a VM that is not running.").withoutQuorum();
+    public static final Operation<Void, Named> STOP =
+            act("stop", "Stop a VM immediately, without a guest shutdown.").withoutQuorum();
     public static final Operation<Void, Named> SHUT_DOWN = act(
                     "shut-down", "Shut a VM down through its guest agent. The main command gets ?time=SECONDS to exit.")
             .withParameter(Vms.TIME, int.class)
-            .withoutQuorum()
-            .forOperators();
+            .withoutQuorum();
     public static final Operation<Void, Named> POWER_BUTTON = act(
                     "power-button", "Press the VM's power button, which asks the guest to shut down.")
-            .withoutQuorum()
-            .forOperators();
-    public static final Operation<Void, Named> PAUSE = act("pause", "Pause a VM. It keeps its memory, but uses no CPU.")
-            .withoutQuorum()
-            .forOperators();
+            .withoutQuorum();
+    public static final Operation<Void, Named> PAUSE =
+            act("pause", "Pause a VM. It keeps its memory, but uses no CPU.").withoutQuorum();
     public static final Operation<Void, Named> UNPAUSE =
-            act("unpause", "Resume a paused VM.").withoutQuorum().forOperators();
+            act("unpause", "Resume a paused VM.").withoutQuorum();
     public static final Operation<Void, Named> SLEEP = act(
                     "sleep",
                     "Save a VM to its host's disk and free its memory, until a connection or a command wakes it.")
-            .withoutQuorum()
-            .forOperators();
+            .withoutQuorum();
     public static final Operation<Void, Named> WAKE =
-            act("wake", "Resume a sleeping VM.").withoutQuorum().forOperators();
+            act("wake", "Resume a sleeping VM.").withoutQuorum();
     public static final Operation<Balloon, Ballooned> BALLOON = Operation.post(
                     "/vms/{vm}/balloon",
                     Balloon.class,
@@ -88,7 +83,8 @@ public final class Vms {
     private Vms() {}
 
     private static Operation<Void, Named> act(String verb, String summary) {
-        return Operation.post("/vms/{vm}/" + verb, Void.class, Named.class, summary);
+        return Operation.post("/vms/{vm}/" + verb, Void.class, Named.class, summary)
+                .forOperators();
     }
 
     /**
