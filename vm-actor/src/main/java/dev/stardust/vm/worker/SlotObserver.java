@@ -35,6 +35,12 @@ final class SlotObserver implements WorkerHandle.Observer {
     public void connected(WorkerHandle worker, Protocol.HelloReply hello) {
         Set<String> missing = new HashSet<>(slot.machines.keySet());
         for (MachineInfo info : hello.machines()) {
+            // After a restart, the node learns from the first reply which VMs an older worker has.
+            boolean adopts = slot.found && !slot.ready.isDone() && workers.speaksFor(worker.id(), info.vm());
+            if (!adopts && !slot.has(info.vm())) {
+                log.warn("ignoring a VM that worker {} lists but was not given", worker.id());
+                continue;
+            }
             missing.remove(info.vm());
             if (slot.unwanted.contains(info.vm())) {
                 workers.destroyUnwanted(slot, info.vm(), info.epoch());
@@ -71,6 +77,11 @@ final class SlotObserver implements WorkerHandle.Observer {
 
     @Override
     public void event(WorkerHandle worker, String name, JsonNode body) {
+        if (body.has("vm") && !slot.has(body.path("vm").asText())) {
+            // This is also normal for the last events of a destroyed machine.
+            log.debug("ignoring an event of worker {} about a VM that it does not have", worker.id());
+            return;
+        }
         switch (name) {
             case Protocol.MACHINE_EVENT -> {
                 MachineInfo info = WorkerCodec.fromTree(body, MachineInfo.class);

@@ -3,8 +3,10 @@ package dev.stardust.vm.worker;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.vm.process.RunsIn;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +25,10 @@ final class WorkerSlot {
     final Map<String, MachineInfo> machines = new HashMap<>();
     final Set<String> unwanted = new HashSet<>();
     WorkerHandle handle;
-    int creating;
+
+    /** The VMs that the worker is being given. */
+    final List<String> creating = new ArrayList<>();
+
     boolean ending;
 
     /** Whether an earlier node process started it. */
@@ -47,6 +52,11 @@ final class WorkerSlot {
     }
 
     int load() {
-        return machines.size() + creating;
+        return machines.size() + creating.size();
+    }
+
+    /** Whether the node has given that VM to this worker. */
+    boolean has(String vm) {
+        return machines.containsKey(vm) || creating.contains(vm) || unwanted.contains(vm);
     }
 }

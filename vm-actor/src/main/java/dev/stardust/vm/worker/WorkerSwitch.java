@@ -77,7 +77,7 @@ public final class WorkerSwitch implements AutoCloseable {
         run(() -> {
             target = workers.spawn(
                     new WorkerUse(all, spec.hypervisor().has(Capability.CHILD_PROCESS), false, permit != null, true));
-            target.creating++;
+            target.creating.add(spec.vm());
         });
         workers.permitted(target, permit).join();
         return target.handle.id();
@@ -145,7 +145,7 @@ public final class WorkerSwitch implements AutoCloseable {
     public RemoteMachine create() {
         target.handle.request(Protocol.CREATE, spec).join();
         run(() -> {
-            target.creating--;
+            target.creating.remove(spec.vm());
             target.machines.put(spec.vm(), info(Phase.CREATED, ""));
         });
         current = new RemoteMachine(workers, target.handle, spec.vm(), spec.epoch(), spec.tag());

@@ -134,7 +134,7 @@ public final class Workers implements AutoCloseable {
                     ? WorkerUse.of(spec, strict)
                     : WorkerUse.of(spec, strict).withFence();
             WorkerSlot slot = strict ? dedicatedSlot(use) : sharedSlot(use);
-            slot.creating++;
+            slot.creating.add(spec.vm());
             if (!strict && !hasCapacity(slot)) {
                 preStartWorker(use);
             } else if (use.takesSpare()) {
@@ -161,7 +161,7 @@ public final class Workers implements AutoCloseable {
                         "cannot rename " + machine.name() + " to VM " + vm
                                 + ": its worker has exited or the name is in use");
             }
-            slot.creating++;
+            slot.creating.add(vm);
             return slot.handle
                     .request(Protocol.RENAME, new Protocol.Rename(machine.name(), machine.epoch(), vm, epoch))
                     .handleAsync(
@@ -471,7 +471,7 @@ public final class Workers implements AutoCloseable {
     }
 
     private RemoteMachine created(WorkerSlot slot, MachineInfo made, Throwable failure) {
-        slot.creating--;
+        slot.creating.remove(made.vm());
         if (failure != null) {
             WorkerException cause = WorkerException.of(failure);
             if (cause.code() == WorkerException.Code.TIMEOUT || cause.code() == WorkerException.Code.LOST) {

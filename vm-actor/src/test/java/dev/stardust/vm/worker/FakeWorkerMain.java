@@ -17,7 +17,7 @@ final class FakeWorkerMain {
     }
 
     static final Map<String, WorkerOp> EXTENSIONS = Map.of("echo", (arguments, vm, events) -> {
-        events.emit("echoed", Map.of("vm", vm.name()));
+        events.emit("echoed", Map.of("vm", arguments.path("as").asText(vm.name())));
         return CompletableFuture.completedFuture(arguments);
     });
 }

@@ -257,6 +257,17 @@ class WorkersTest {
     }
 
     @Test
+    void anEventAboutTheVmOfAnotherWorkerIsIgnored() throws Exception {
+        workers = open(settings(1));
+        RemoteMachine a = create("a");
+        assertNotEquals(a.workerId(), create("b").workerId());
+        for (String vm : List.of("b", "stopped", "a")) {
+            await(a.request("echo", Map.of("as", vm), Duration.ofSeconds(30)));
+        }
+        assertEquals("event echoed {\"vm\":\"a\"}", next());
+    }
+
+    @Test
     void rejectsTooLongSocketPathWithAReason() {
         WorkerSettings deep = WorkerSettings.of(
                 data.resolve("d".repeat(90)),
