@@ -88,7 +88,8 @@ class ArchitectureTest {
 
     static final ArchRule CLUSTER_USES_NO_OTHER_MODULE = module("cluster", "cluster");
 
-    static final ArchRule CHUNKS_USE_CLUSTER_AND_LIBC = module("chunk", "chunk", "cluster", "hypervisor.libc");
+    static final ArchRule CHUNKS_USE_CLUSTER_AND_LIBC =
+            module("chunk", "chunk", "cluster", "hypervisor.libc", "hypervisor.sandbox");
 
     static final ArchRule VMS_USE_CHUNKS_AND_HYPERVISOR = module("vm", "vm", "chunk", "cluster", "hypervisor");
 
@@ -191,6 +192,8 @@ class ArchitectureTest {
                                     "dev.stardust.hypervisor.boot..",
                                     // Detects the operating system.
                                     "dev.stardust.hypervisor.libc..",
+                                    // Confines tar when it unpacks a guest's files.
+                                    "dev.stardust.hypervisor.sandbox..",
                                     // Trusts the cluster's certificate authority.
                                     "dev.stardust.cluster.security..",
                                     // Serves volumes over NBD.
@@ -263,6 +266,9 @@ class ArchitectureTest {
                     "orders a machine's state changes; its module cannot use the runtime"),
             entry("hypervisor.machine.ReadyCores", "prepares KVM VMs ahead of time; its module cannot use the runtime"),
             entry("hypervisor.sandbox.Confinement", "restricts a thread with Landlock permanently"),
+            entry(
+                    "hypervisor.sandbox.SandboxedProcess",
+                    "restricts a thread permanently, which then waits for its child"),
             entry(
                     "vm.qemu.QemuProcess",
                     "QEMU's parent thread is restricted with Landlock, and QEMU is killed when it exits"),

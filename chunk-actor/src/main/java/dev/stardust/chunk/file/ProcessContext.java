@@ -1,6 +1,8 @@
 package dev.stardust.chunk.file;
 
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.File;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,15 +59,31 @@ public record ProcessContext(Path directory, Map<String, String> environment) {
 
     /** Starts the process. The program is looked up in this context's PATH; the builder itself would search the JVM's. */
     public Process start(ProcessBuilder builder) throws IOException {
+        if (!equals(OF_JVM) && environment.containsKey("PATH")) {
+            findProgram(builder);
+        }
+        return builder.start();
+    }
+
+    /** Starts the process in a sandbox, if this host supports that. */
+    public Process start(ProcessBuilder builder, ToolSandbox sandbox) throws IOException {
+        if (!ToolSandbox.isAvailable()) {
+            return start(builder);
+        }
+        findProgram(builder);
+        return sandbox.start(builder);
+    }
+
+    private void findProgram(ProcessBuilder builder) throws FileNotFoundException {
         String program = builder.command().get(0);
-        if (!equals(OF_JVM) && environment.containsKey("PATH") && !program.contains(File.separator)) {
-            Path found = Stream.of(environment.get("PATH").split(File.pathSeparator))
+        if (!program.contains(File.separator)) {
+            Path found = Stream.of(
+                            environment.getOrDefault("PATH", "/usr/bin:/bin").split(File.pathSeparator))
                     .map(entry -> directory.resolve(entry).resolve(program).toAbsolutePath())
                     .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
                     .findFirst()
-                    .orElseThrow(() -> new IOException(program + " is not in PATH"));
+                    .orElseThrow(() -> new FileNotFoundException(program + " is not in PATH"));
             builder.command().set(0, found.toString());
         }
-        return builder.start();
     }
 }

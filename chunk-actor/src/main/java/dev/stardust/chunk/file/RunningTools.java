@@ -1,5 +1,6 @@
 package dev.stardust.chunk.file;
 
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.HashMap;
@@ -19,10 +20,12 @@ final class RunningTools {
 
     private RunningTools() {}
 
-    static synchronized Process start(ProcessContext context, ProcessBuilder builder) throws IOException {
+    /** @param sandbox null for a program that reads only trusted data */
+    static synchronized Process start(ProcessContext context, ProcessBuilder builder, ToolSandbox sandbox)
+            throws IOException {
         requireNotCancelled();
         OWNERS.keySet().removeIf(process -> !process.isAlive());
-        Process process = context.start(builder);
+        Process process = sandbox == null ? context.start(builder) : context.start(builder, sandbox);
         OWNERS.put(process, Thread.currentThread());
         return process;
     }

@@ -1,6 +1,8 @@
 package dev.stardust.chunk.file;
 
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.BufferedOutputStream;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -76,7 +78,20 @@ public final class Tool {
     /** Runs a program with standard input from {@code input}, and polls {@code watch} until the program exits. */
     public static String run(String debianPackage, String purpose, List<String> command, Input input, Watch watch)
             throws IOException {
-        Process process = start(debianPackage, purpose, command, true);
+        return run(debianPackage, purpose, command, null, input, watch);
+    }
+
+    /** Runs a program that reads a guest's or an image's data. Internal: not part of the supported API. */
+    public static String run(String debianPackage, String purpose, List<String> command, ToolSandbox sandbox)
+            throws IOException {
+        return run(debianPackage, purpose, command, sandbox, stdin -> {}, () -> {});
+    }
+
+    /** Runs a program in a sandbox, unless that is null. Internal: not part of the supported API. */
+    public static String run(
+            String debianPackage, String purpose, List<String> command, ToolSandbox sandbox, Input input, Watch watch)
+            throws IOException {
+        Process process = start(debianPackage, purpose, command, sandbox, true);
         try {
             CompletableFuture<String> said = CompletableFuture.supplyAsync(() -> text(process.getInputStream()));
             IOException unwritten = write(input, process.getOutputStream());
@@ -113,7 +128,14 @@ public final class Tool {
      */
     public static void read(String debianPackage, String purpose, List<String> command, Output output)
             throws IOException {
-        Process process = start(debianPackage, purpose, command, false);
+        read(debianPackage, purpose, command, null, output);
+    }
+
+    /** Reads from a program in a sandbox, unless that is null. Internal: not part of the supported API. */
+    public static void read(
+            String debianPackage, String purpose, List<String> command, ToolSandbox sandbox, Output output)
+            throws IOException {
+        Process process = start(debianPackage, purpose, command, sandbox, false);
         try {
             process.getOutputStream().close();
             CompletableFuture<String> said = CompletableFuture.supplyAsync(() -> text(process.getErrorStream()));
@@ -134,15 +156,19 @@ public final class Tool {
         }
     }
 
-    private static Process start(String debianPackage, String purpose, List<String> command, boolean mergeErrors)
+    private static Process start(
+            String debianPackage, String purpose, List<String> command, ToolSandbox sandbox, boolean mergeErrors)
             throws IOException {
         ProcessContext context = ProcessContext.current();
         ProcessBuilder builder = context.builder(command).redirectErrorStream(mergeErrors);
         addLowerCaseProxies(builder.environment());
         try {
-            return RunningTools.start(context, builder);
+            return RunningTools.start(context, builder, sandbox);
         } catch (IOException e) {
             RunningTools.requireNotCancelled();
+            if (sandbox != null && ToolSandbox.isAvailable() && !(e instanceof FileNotFoundException)) {
+                throw e;
+            }
             throw new IOException(
                     command.get(0) + " is needed " + purpose + ": install it (" + HostPackages.install(debianPackage)
                             + ")",

@@ -1,6 +1,7 @@
 package dev.stardust.chunk.format;
 
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -48,7 +49,12 @@ public final class Ext4 {
     public static void make(Path folder, Path image) throws IOException {
         Size size = new Size();
         Files.walkFileTree(folder, new Sizes(size));
-        Tool.run(PACKAGE, "to create a disk image from " + folder, command(folder, image, size, Shape.FITTING));
+        createIfMissing(image);
+        Tool.run(
+                PACKAGE,
+                "to create a disk image from " + folder,
+                command(folder, image, size, Shape.FITTING),
+                new ToolSandbox().archive(folder).write(image));
     }
 
     /**
@@ -133,6 +139,13 @@ public final class Ext4 {
         private FileVisitResult add(BasicFileAttributes attributes) {
             size.add(attributes.size(), 0);
             return FileVisitResult.CONTINUE;
+        }
+    }
+
+    /** A sandbox can allow only a file that exists. */
+    static void createIfMissing(Path image) throws IOException {
+        if (Files.notExists(image)) {
+            Files.createFile(image);
         }
     }
 }

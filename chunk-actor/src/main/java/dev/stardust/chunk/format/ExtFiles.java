@@ -5,6 +5,7 @@ import dev.stardust.chunk.format.FileNode.Kind;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -56,8 +57,10 @@ public final class ExtFiles {
     /** How debugfs prints a UTF-8 sequence. It cannot be asked for such a name. */
     private static final Pattern NOT_ASCII = Pattern.compile("M-.M-");
 
-    /** The image argument for debugfs, including options. */
-    private final String image;
+    private final Path image;
+
+    /** What debugfs expects after the image's path. */
+    private final String options;
 
     private final int mostFiles;
     private final Path folder;
@@ -66,7 +69,8 @@ public final class ExtFiles {
     private final Map<Long, Long> sizes = new LinkedHashMap<>();
     private int names;
 
-    private ExtFiles(String image, Path folder, int mostFiles) {
+    private ExtFiles(Path image, String options, Path folder, int mostFiles) {
+        this.options = options;
         this.mostFiles = mostFiles;
         this.image = image;
         this.folder = folder;
@@ -79,7 +83,7 @@ public final class ExtFiles {
      * @throws BadArchiveException if the image has no such file system, or a damaged one
      */
     public static void writeTar(Path image, Path folder, OutputStream to) throws IOException {
-        MergedTree tree = new ExtFiles(image.toString(), folder, MAX_FILES).read(name -> true);
+        MergedTree tree = new ExtFiles(image, "", folder, MAX_FILES).read(name -> true);
         FileNode root = tree.root();
         // mke2fs sets the root's time to the creation time. Clear it to make the tar reproducible.
         root.owned(root.mode(), root.uid(), root.gid(), 0);
@@ -109,7 +113,7 @@ public final class ExtFiles {
 
     /** Reads the tree without the content of its files, and with only the extended attributes that overlayfs follows. */
     static FileNode list(Path image, long startByte, Path folder) throws IOException {
-        ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
+        ExtFiles files = new ExtFiles(image, "?offset=" + startByte, folder, MOST_STAMPS);
         files.readNames();
         files.readXattrs(files.describe(), Overlay::affectsLookup);
         files.nodes.forEach((inode, node) -> node.with(new Copied(files.copy(inode), files.sizes.get(inode))));
@@ -118,7 +122,7 @@ public final class ExtFiles {
 
     /** Reads the tree for a layer. The content of its files is copied to {@code folder}. */
     static FileNode extract(Path image, Path folder) throws IOException {
-        return new ExtFiles(image.toString(), folder, Erofs.MAX_FILES)
+        return new ExtFiles(image, "", folder, Erofs.MAX_FILES)
                 .read(name -> !Overlay.isPrivate(name) || Overlay.affectsLookup(name))
                 .root();
     }
@@ -345,7 +349,8 @@ public final class ExtFiles {
         Tool.read(
                 Ext4.PACKAGE,
                 "to read the files of an image",
-                List.of(Tool.ofSystem("debugfs"), "-c", "-f", script.toString(), image),
+                List.of(Tool.ofSystem("debugfs"), "-c", "-f", script.toString(), image + options),
+                new ToolSandbox().read(image).write(folder),
                 stdout -> {
                     long inode = 0;
                     BufferedReader lines =

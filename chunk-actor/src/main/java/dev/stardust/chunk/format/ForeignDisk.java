@@ -2,6 +2,7 @@ package dev.stardust.chunk.format;
 
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -181,6 +182,7 @@ enum ForeignDisk {
             }
             requireComplete(checked);
         }
+        Ext4.createIfMissing(raw);
         // A relative name may look like one of QEMU's protocols.
         String file = image.toAbsolutePath().toString().replace(",", ",,");
         Tool.run(
@@ -196,6 +198,7 @@ enum ForeignDisk {
                         "-S",
                         "4k",
                         raw.toString()),
+                new ToolSandbox().read(image).write(raw),
                 stdin -> {},
                 () -> FreeSpaceReserve.require(raw.getParent()));
     }

@@ -5,6 +5,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -55,7 +56,8 @@ final class StoredExt4 {
             Tool.run(
                     Ext4.PACKAGE,
                     "to replay the journal of a disk",
-                    List.of(Tool.ofSystem("debugfs"), "-w", "-R", "journal_run", image.toString()));
+                    List.of(Tool.ofSystem("debugfs"), "-w", "-R", "journal_run", image.toString()),
+                    new ToolSandbox().write(image));
         }
         return image;
     }

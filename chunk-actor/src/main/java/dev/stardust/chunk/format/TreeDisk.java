@@ -3,6 +3,7 @@ package dev.stardust.chunk.format;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,16 +48,24 @@ final class TreeDisk {
         try {
             Path staging = Files.createDirectory(guarded.resolve("root"));
             List<String> command = new ArrayList<>();
+            ToolSandbox sandbox = new ToolSandbox().unpack(guarded).write(image);
             if (!ProcessUser.isRoot()) {
+                sandbox.withFakeroot();
                 command.addAll(List.of("fakeroot", "--"));
             }
             command.addAll(List.of("sh", "-c", SCRIPT, "sh", staging.toString()));
             command.addAll(Ext4.command(staging, image, size, shape));
-            Tool.run("fakeroot tar " + Ext4.PACKAGE, PURPOSE, command, stdin -> {
-                try (TreeTar tar = new TreeTar(stdin, false)) {
-                    tar.write(tree);
-                }
-            });
+            Tool.run(
+                    "fakeroot tar " + Ext4.PACKAGE,
+                    PURPOSE,
+                    command,
+                    sandbox,
+                    stdin -> {
+                        try (TreeTar tar = new TreeTar(stdin, false)) {
+                            tar.write(tree);
+                        }
+                    },
+                    () -> {});
             setXattrs(image, guarded);
         } finally {
             TemporaryDirectory.remove(guarded);
@@ -77,7 +86,8 @@ final class TreeDisk {
         String said = Tool.run(
                 Ext4.PACKAGE,
                 PURPOSE,
-                List.of(Tool.ofSystem("debugfs"), "-w", "-f", file.toString(), image.toString()));
+                List.of(Tool.ofSystem("debugfs"), "-w", "-f", file.toString(), image.toString()),
+                new ToolSandbox().read(values).write(image));
         String wrong = said.lines().filter(line -> !line.startsWith("debugfs")).collect(Collectors.joining("; "));
         if (!wrong.isEmpty()) {
             throw new IOException("debugfs could not set extended attributes: " + wrong);

@@ -15,6 +15,7 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -92,6 +93,7 @@ public final class TreeImage {
                         "--sort=name",
                         "--directory=" + source,
                         "."),
+                new ToolSandbox().archive(source),
                 tar -> new TarLayer(tree, spool).apply(source.toString(), tar));
         return tree;
     }

@@ -75,6 +75,11 @@ public final class Landlock {
         return rule(path, READ);
     }
 
+    /** Allows listing the directories of a tree, but not reading its files. */
+    Landlock list(Path path) {
+        return rule(path, LANDLOCK_ACCESS_FS_READ_DIR);
+    }
+
     /** Allows reading and executing a program or a directory tree. */
     public Landlock execute(Path path) {
         return rule(path, READ | LANDLOCK_ACCESS_FS_EXECUTE);
@@ -86,6 +91,19 @@ public final class Landlock {
      */
     public Landlock write(Path path) {
         return rule(path, READ | CHANGE);
+    }
+
+    /** Allows creating, linking and changing files of every type in a directory tree. Links need ABI 2. */
+    Landlock unpack(Path directory) {
+        return rule(
+                directory,
+                READ
+                        | CHANGE
+                        | LANDLOCK_ACCESS_FS_MAKE_SYM
+                        | LANDLOCK_ACCESS_FS_MAKE_FIFO
+                        | LANDLOCK_ACCESS_FS_MAKE_CHAR
+                        | LANDLOCK_ACCESS_FS_MAKE_BLOCK
+                        | LANDLOCK_ACCESS_FS_REFER);
     }
 
     /** Allows reading, writing and ioctls on a device. */

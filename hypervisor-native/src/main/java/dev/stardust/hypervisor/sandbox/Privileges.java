@@ -18,30 +18,46 @@ final class Privileges {
     private Privileges() {}
 
     /**
-     * Drops all capabilities of the calling thread and prevents it and its children from gaining any through exec. The
-     * user id does not change.
+     * Drops the calling thread's capabilities and prevents it and its children from gaining any through exec. The user
+     * id does not change.
+     *
+     * @param kept the numbers, below 32, of capabilities that the thread keeps if it has them
      */
-    static void drop() {
+    static void drop(long... kept) {
+        int mask = 0;
+        for (long capability : kept) {
+            mask |= 1 << capability;
+        }
         Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");
-        dropBounds();
+        dropBounds(mask);
         Libc.check(
                 Libc.C.prctl((int) PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0),
                 "clearing the ambient capabilities");
-        ByteBuffer none = ByteBuffer.allocateDirect(HEADER_BYTES + DATA_BYTES).order(ByteOrder.nativeOrder());
-        none.putInt(0, (int) _LINUX_CAPABILITY_VERSION_3);
-        long header = Libc.address(none);
+        ByteBuffer sets = ByteBuffer.allocateDirect(HEADER_BYTES + DATA_BYTES).order(ByteOrder.nativeOrder());
+        sets.putInt(0, (int) _LINUX_CAPABILITY_VERSION_3);
+        long header = Libc.address(sets);
         try {
             Libc.check(
+                    Libc.C.syscall(Syscall.CAPGET.number(), header, header + HEADER_BYTES, 0, 0, 0, 0),
+                    "reading the capabilities");
+            int held = sets.getInt(HEADER_BYTES) & mask;
+            sets.put(HEADER_BYTES, new byte[DATA_BYTES]);
+            sets.putInt(HEADER_BYTES, held).putInt(HEADER_BYTES + Integer.BYTES, held);
+            Libc.check(
                     Libc.C.syscall(Syscall.CAPSET.number(), header, header + HEADER_BYTES, 0, 0, 0, 0),
-                    "dropping all capabilities");
+                    "dropping the capabilities");
         } finally {
-            Reference.reachabilityFence(none);
+            Reference.reachabilityFence(sets);
         }
     }
 
     /** Drops capabilities from 0 until the kernel rejects the number. EPERM, for lack of CAP_SETPCAP, is accepted. */
-    private static void dropBounds() {
-        for (int capability = 0; Libc.C.prctl((int) PR_CAPBSET_DROP, capability, 0, 0, 0) == 0; capability++) {}
+    private static void dropBounds(int kept) {
+        int capability = 0;
+        while ((capability < Integer.SIZE && (kept >>> capability & 1) != 0)
+                || Libc.C.prctl((int) PR_CAPBSET_DROP, capability, 0, 0, 0) == 0) {
+            capability++;
+        }
         if (Libc.errno() != Errno.EINVAL && Libc.errno() != Errno.EPERM) {
             throw new NativeException("dropping the capability bounding set", Libc.errno());
         }

@@ -52,6 +52,14 @@ final class SandboxNumbers {
     static final long PR_CAPBSET_DROP = 24;
     static final long PR_CAP_AMBIENT = 47;
     static final long PR_CAP_AMBIENT_CLEAR_ALL = 4;
+    static final long CAP_CHOWN = 0;
+    static final long CAP_DAC_OVERRIDE = 1;
+    static final long CAP_DAC_READ_SEARCH = 2;
+    static final long CAP_FOWNER = 3;
+    static final long CAP_FSETID = 4;
+    static final long CAP_SYS_ADMIN = 21;
+    static final long CAP_MKNOD = 27;
+    static final long CAP_SETFCAP = 31;
     static final long _LINUX_CAPABILITY_VERSION_3 = 0x2008_0522;
 
     private SandboxNumbers() {}

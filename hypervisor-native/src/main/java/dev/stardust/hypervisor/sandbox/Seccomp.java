@@ -22,6 +22,7 @@ import java.nio.ByteOrder;
 public final class Seccomp {
     private static final int X32_BIT = 0x4000_0000;
     private static final int ARGUMENT_BYTES = 8;
+    private static final int CLONE_NEW_NAMESPACES = 0x7E02_0000;
     private static final long REFUSE = SECCOMP_RET_ERRNO | Errno.EPERM;
 
     private final BpfProgram program = new BpfProgram();
@@ -79,6 +80,49 @@ public final class Seccomp {
         return this;
     }
 
+    /** Refuses the calls that ordinary programs do not need and that attacks on the kernel commonly use. */
+    public Seccomp refuseKernelAttacks() {
+        return allowIfMasked(Syscall.CLONE, 0, CLONE_NEW_NAMESPACES, 0)
+                .refuse(Syscall.CLONE3, Errno.ENOSYS)
+                .refuse(
+                        Syscall.PTRACE,
+                        Syscall.PIDFD_GETFD,
+                        Syscall.KCMP,
+                        Syscall.UNSHARE,
+                        Syscall.SETNS,
+                        Syscall.CHROOT,
+                        Syscall.PIVOT_ROOT,
+                        Syscall.MOUNT,
+                        Syscall.UMOUNT2,
+                        Syscall.OPEN_TREE,
+                        Syscall.MOVE_MOUNT,
+                        Syscall.FSOPEN,
+                        Syscall.FSMOUNT,
+                        Syscall.MOUNT_SETATTR,
+                        Syscall.OPEN_BY_HANDLE_AT)
+                .refuse(
+                        Syscall.INIT_MODULE,
+                        Syscall.FINIT_MODULE,
+                        Syscall.DELETE_MODULE,
+                        Syscall.KEXEC_LOAD,
+                        Syscall.KEXEC_FILE_LOAD,
+                        Syscall.BPF,
+                        Syscall.PERF_EVENT_OPEN,
+                        Syscall.IO_URING_SETUP,
+                        Syscall.IO_URING_ENTER,
+                        Syscall.IO_URING_REGISTER,
+                        Syscall.ADD_KEY,
+                        Syscall.REQUEST_KEY,
+                        Syscall.KEYCTL);
+    }
+
+    /** Fails all calls with a higher number with ENOSYS, as an older kernel would. */
+    Seccomp refuseNewerThan(Syscall call) {
+        program.jumpIfAtLeast(call.number() + 1, 0, 1);
+        program.end(SECCOMP_RET_ERRNO | Errno.ENOSYS);
+        return this;
+    }
+
     /** Allows all calls that were not named. */
     public Seccomp allowOthers() {
         others = SECCOMP_RET_ALLOW;
@@ -98,6 +142,15 @@ public final class Seccomp {
      * @throws IllegalStateException if the kernel rejects it
      */
     public void install() {
+        install(SECCOMP_FILTER_FLAG_TSYNC);
+    }
+
+    /** Permanently installs the filter on the calling thread only. */
+    void installOnThread() {
+        install(0);
+    }
+
+    private void install(long flags) {
         Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");
         BpfProgram whole = program();
         ByteBuffer instructions = whole.encode();
@@ -106,13 +159,7 @@ public final class Seccomp {
         head.putLong(SockFprog.FILTER, Libc.address(instructions));
         try {
             long result = Libc.C.syscall(
-                    Syscall.SECCOMP.number(),
-                    SECCOMP_SET_MODE_FILTER,
-                    SECCOMP_FILTER_FLAG_TSYNC,
-                    Libc.address(head),
-                    0,
-                    0,
-                    0);
+                    Syscall.SECCOMP.number(), SECCOMP_SET_MODE_FILTER, flags, Libc.address(head), 0, 0, 0);
             if (result != 0) {
                 throw new IllegalStateException("cannot install the seccomp filter ("
                         + (result < 0 ? Errno.text(Libc.errno()) : "thread " + result + " has another filter")

@@ -3,6 +3,7 @@ package dev.stardust.ops.build;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,7 +59,8 @@ public final class DebianPackages {
             Tool.run(
                     "dpkg",
                     "to unpack the package " + name,
-                    List.of("dpkg-deb", "-x", only(work).toString(), folder.toString()));
+                    List.of("dpkg-deb", "-x", only(work).toString(), folder.toString()),
+                    new ToolSandbox().read(work).unpack(Files.createDirectories(folder)));
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -35,7 +36,8 @@ final class GuestDirectory {
     /** Copies the contents of the guest directory into a local directory, which is created if needed. */
     void download(Path folder) throws IOException {
         Files.createDirectories(folder);
-        try (LocalTar tar = new LocalTar("-C", folder.toString(), "--no-same-owner", "-xf", "-")) {
+        try (LocalTar tar = new LocalTar(
+                new ToolSandbox().unpack(folder), "-C", folder.toString(), "--no-same-owner", "-xf", "-")) {
             try (OutputStream in = tar.stdin()) {
                 inGuest(List.of("tar", "-C", path, "-cf", "-", "."), null, in);
             }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -16,11 +17,17 @@ final class LocalTar implements AutoCloseable {
     private final Thread errors;
 
     LocalTar(String... arguments) throws IOException {
+        this((ToolSandbox) null, arguments);
+    }
+
+    /** @param sandbox null if tar reads only the user's own files */
+    LocalTar(ToolSandbox sandbox, String... arguments) throws IOException {
         ProcessContext context = ProcessContext.current();
         List<String> command =
                 Stream.concat(Stream.of("tar"), Stream.of(arguments)).toList();
         try {
-            process = context.start(context.builder(command));
+            ProcessBuilder builder = context.builder(command);
+            process = sandbox == null ? context.start(builder) : context.start(builder, sandbox);
         } catch (IOException e) {
             throw new IOException("tar is needed to copy a directory: install it (apt-get install tar)", e);
         }

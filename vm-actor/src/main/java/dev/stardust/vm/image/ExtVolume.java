@@ -1,6 +1,7 @@
 package dev.stardust.vm.image;
 
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -17,7 +18,7 @@ import java.util.regex.Pattern;
  */
 final class ExtVolume extends VolumeFiles {
     private static final int ROOT = 2;
-    private static final String TIMEOUT_S = "60";
+    private static final String MOST_CPU_S = "--cpu=60";
     private static final int MAX_LISTING_BYTES = 8 << 20;
     private static final int TYPE = 0170000;
     private static final int FOLDER = 0040000;
@@ -116,19 +117,20 @@ final class ExtVolume extends VolumeFiles {
         return out.toByteArray();
     }
 
-    /** Skips the bitmaps (-c), and uses a timeout in case a damaged file system makes debugfs loop. */
+    /** Skips the bitmaps (-c), and limits the CPU time in case a damaged file system makes debugfs loop. */
     private void ask(String request, Tool.Output output) throws IOException {
         Tool.read(
                 "e2fsprogs",
                 "to inspect a disk image",
                 List.of(
-                        "timeout",
-                        TIMEOUT_S,
+                        "prlimit",
+                        MOST_CPU_S,
                         Tool.ofSystem("debugfs"),
                         "-c",
                         "-R",
                         request,
                         disk + "?offset=" + startByte),
+                new ToolSandbox().read(disk),
                 output);
     }
 }

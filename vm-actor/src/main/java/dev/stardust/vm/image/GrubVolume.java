@@ -1,6 +1,7 @@
 package dev.stardust.vm.image;
 
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -17,7 +18,7 @@ import java.util.regex.Pattern;
  * a separate process (grub-fstest), and they follow symbolic links.
  */
 final class GrubVolume extends VolumeFiles {
-    private static final String TIMEOUT_S = "60";
+    private static final String MOST_CPU_S = "--cpu=60";
 
     /** Limits the memory that a damaged file system can make the drivers allocate. */
     private static final String MOST_MEMORY = "--as=1073741824";
@@ -124,9 +125,13 @@ final class GrubVolume extends VolumeFiles {
     }
 
     private static void ask(Path disk, Tool.Output output, String... request) throws IOException {
-        List<String> command =
-                new ArrayList<>(List.of("timeout", TIMEOUT_S, "prlimit", MOST_MEMORY, program(), disk.toString()));
+        List<String> command = new ArrayList<>(List.of("prlimit", MOST_CPU_S, MOST_MEMORY, program(), disk.toString()));
         command.addAll(List.of(request));
-        Tool.read("grub-common", "to inspect a disk image", command, output);
+        Tool.read(
+                "grub-common",
+                "to inspect a disk image",
+                command,
+                new ToolSandbox().read(disk).listDirectories(),
+                output);
     }
 }

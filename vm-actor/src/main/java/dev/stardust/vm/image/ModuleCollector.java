@@ -3,6 +3,7 @@ package dev.stardust.vm.image;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.CheckedTar;
 import dev.stardust.chunk.format.Compressed;
+import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -157,7 +158,8 @@ final class ModuleCollector {
             Tool.run(
                     "kmod",
                     "to compute kernel module dependencies",
-                    List.of(Tool.ofSystem("depmod"), "-b", root.toString(), version));
+                    List.of(Tool.ofSystem("depmod"), "-b", root.toString(), version),
+                    new ToolSandbox().write(root));
         }
         List<Path> all;
         try (Stream<Path> walk = Files.walk(folder)) {

@@ -84,41 +84,9 @@ final class WorkerSyscalls {
      */
     static Seccomp filterOfStarter() {
         return new Seccomp()
-                .allowIfMasked(Syscall.CLONE, 0, CLONE_NEW_NAMESPACES, 0)
                 .allowIfMasked(Syscall.USERFAULTFD, 0, UFFD_USER_MODE_ONLY, UFFD_USER_MODE_ONLY)
-                .refuse(Syscall.CLONE3, Errno.ENOSYS)
-                .refuse(
-                        Syscall.PTRACE,
-                        Syscall.PIDFD_GETFD,
-                        Syscall.KCMP,
-                        Syscall.UNSHARE,
-                        Syscall.SETNS,
-                        Syscall.CHROOT,
-                        Syscall.PIVOT_ROOT,
-                        Syscall.MOUNT,
-                        Syscall.UMOUNT2,
-                        Syscall.OPEN_TREE,
-                        Syscall.MOVE_MOUNT,
-                        Syscall.FSOPEN,
-                        Syscall.FSMOUNT,
-                        Syscall.MOUNT_SETATTR,
-                        Syscall.MKNOD,
-                        Syscall.MKNODAT,
-                        Syscall.OPEN_BY_HANDLE_AT)
-                .refuse(
-                        Syscall.INIT_MODULE,
-                        Syscall.FINIT_MODULE,
-                        Syscall.DELETE_MODULE,
-                        Syscall.KEXEC_LOAD,
-                        Syscall.KEXEC_FILE_LOAD,
-                        Syscall.BPF,
-                        Syscall.PERF_EVENT_OPEN,
-                        Syscall.IO_URING_SETUP,
-                        Syscall.IO_URING_ENTER,
-                        Syscall.IO_URING_REGISTER,
-                        Syscall.ADD_KEY,
-                        Syscall.REQUEST_KEY,
-                        Syscall.KEYCTL)
+                .refuse(Syscall.MKNOD, Syscall.MKNODAT)
+                .refuseKernelAttacks()
                 .allowOthers();
     }
 
