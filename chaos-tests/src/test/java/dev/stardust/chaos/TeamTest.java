@@ -1,5 +1,10 @@
 package dev.stardust.chaos;
 
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -91,6 +96,70 @@ class TeamTest {
         }
     }
 
+    @Test
+    @Tag("soak")
+    void rotatesTheTokenAndTheCaWhileClientsAndMigrationsRun(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+            throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 3, 20)) {
+            nodes = cluster.nodes();
+            admin = new Operator(nodes, nodes.member("node-1"));
+            admin.out("cluster secure --host-keys");
+            Member third = nodes.member("node-3");
+            cluster.run("web", admin.at(), 32, GUEST);
+            cluster.run("db", third, 32, GUEST);
+            String worker = admin.of("db", "workerPid");
+            Cli client = logIn("client", "--role administrator", admin);
+            AtomicInteger moves = new AtomicInteger();
+            AtomicBoolean done = new AtomicBoolean();
+            FutureTask<Void> work = new FutureTask<>(() -> {
+                while (!done.get()) {
+                    client.run("migrate", "web", "--to", "node-" + (2 - moves.get() % 2)).ok();
+                    client.run("ps").ok();
+                    moves.incrementAndGet();
+                }
+                return null;
+            });
+            new Thread(work, "client").start();
+            try {
+                awaitMove(moves, work);
+                admin.out("token rotate");
+                admin.out("cluster rotate-ca");
+                awaitMove(moves, work);
+                LocalCluster.killNode(third);
+                admin.out("token rotate");
+                admin.out("cluster rotate-ca");
+                awaitMove(moves, work);
+                admin.startNode(third);
+                awaitMove(moves, work);
+            } finally {
+                done.set(true);
+                work.get();
+            }
+            assertEquals(worker, admin.of("db", "workerPid"));
+            for (String vm : List.of("web", "db")) {
+                assertEquals("running", admin.of(vm, "state"));
+            }
+            admin.out("migrate web --to node-3");
+            assertEquals("node-3", admin.at("node-3").of("web", "host"));
+            for (String file : List.of("authority.pem", "token")) {
+                assertEquals(
+                        Files.readString(admin.at().data().resolve(file)),
+                        Files.readString(third.data().resolve(file)),
+                        file);
+            }
+            for (String vm : List.of("web", "db")) {
+                LocalCluster.await(vm + " reports", Operator.LIMIT_MS, () -> GuestLog.read(third.serialLog(vm)).last().isPresent());
+                assertEquals(0, GuestLog.read(third.serialLog(vm)).last().orElseThrow().errors());
+            }
+        }
+    }
+
+    /** Waits for a migration that starts after this call. */
+    private static void awaitMove(AtomicInteger moves, Future<?> work) {
+        int wanted = moves.get() + 2;
+        LocalCluster.await("a migration", Operator.LIMIT_MS, () -> moves.get() >= wanted || work.isDone());
+    }
+
     private Operator standby(String name) throws IOException {
         Member member = nodes.add(name, "127.0.0.1", LocalCluster.freePortBase(1), command -> command);
         nodes.start(member);
@@ -107,22 +176,27 @@ class TeamTest {
                 Map.of("XDG_CONFIG_HOME", nodes.folder().resolve("config").toString()));
     }
 
-    private Cli assertLimitedOperator(Operator node) throws Exception {
-        JsonNode created = admin.type("token create ann --role operator --prefix ann -o json")
+    private Cli logIn(String name, String rights, Operator node) throws Exception {
+        JsonNode created = admin.type("token create " + name + " " + rights + " -o json")
                 .ok()
                 .json();
         Path token = Files.writeString(
-                nodes.folder().resolve("ann"), "\uFEFF" + created.path("token").asText() + "\r\n");
+                nodes.folder().resolve(name), "\uFEFF" + created.path("token").asText() + "\r\n");
         String address = "127.0.0.1:" + node.at().portBase();
-        Cli ann = remote();
-        ann.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
-        ann.fed(
+        Cli user = remote();
+        user.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
+        user.fed(
                         token,
                         "login",
                         address,
                         "--fingerprint",
                         created.path("fingerprint").asText())
                 .ok();
+        return user;
+    }
+
+    private Cli assertLimitedOperator(Operator node) throws Exception {
+        Cli ann = logIn("ann", "--role operator --prefix ann", node);
         assertTrue(ann.run("whoami").ok().out().contains("role:    operator"));
 
         ann.run(("run --name ann-1" + SMALL).split(" ")).ok();

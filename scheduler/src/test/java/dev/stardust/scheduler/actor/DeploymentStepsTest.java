@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.ResolvedSpec;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -18,7 +19,7 @@ import org.junit.jupiter.api.Test;
 final class DeploymentStepsTest {
     private static DeploymentPlan.Step step(String vm, VmChange.Kind kind) {
         return new DeploymentPlan.Step(
-                VmChange.of(vm, "a", kind), VmEntry.builder().build(), null, null);
+                VmChange.of(vm, "a", kind), VmEntry.builder().spec(ResolvedSpec.builder().name(vm).build()).build(), null, null);
     }
 
     private static VmReply done(HostRequest order) {
