@@ -75,6 +75,11 @@ public final class Landlock {
         return rule(path, READ);
     }
 
+    /** Like {@link #read}, but also allows ioctls, such as the one that returns a block device's size. */
+    Landlock readDevice(Path path) {
+        return rule(path, READ | LANDLOCK_ACCESS_FS_IOCTL_DEV);
+    }
+
     /** Allows listing the directories of a tree, but not reading its files. */
     Landlock list(Path path) {
         return rule(path, LANDLOCK_ACCESS_FS_READ_DIR);

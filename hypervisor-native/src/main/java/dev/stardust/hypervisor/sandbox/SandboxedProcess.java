@@ -55,6 +55,7 @@ final class SandboxedProcess extends Process {
 
     private static final Spawn C = HostSystem.libc(Spawn.class);
 
+    private final CompletableFuture<Integer> spawned = new CompletableFuture<>();
     private final CompletableFuture<ProcessHandle> handle = new CompletableFuture<>();
     private final CountDownLatch exited = new CountDownLatch(1);
     private volatile int exitCode;
@@ -98,9 +99,11 @@ final class SandboxedProcess extends Process {
             Thread thread = new Thread(() -> process.run(builder, list, restrict), "sandboxed-tool");
             thread.setDaemon(true);
             thread.start();
-            process.handle.join();
+            // The restricted thread cannot read /proc. It reaps the child only after this.
+            process.handle.complete(ProcessHandle.of(process.spawned.join()).orElseThrow());
             return process;
         } catch (IOException | RuntimeException e) {
+            process.handle.complete(null);
             process.closeStreams();
             Throwable cause = e instanceof CompletionException ? e.getCause() : e;
             throw new IOException(
@@ -114,13 +117,14 @@ final class SandboxedProcess extends Process {
 
     /** After {@code restrict}, this thread cannot load classes from the class path. */
     private void run(ProcessBuilder builder, long actions, Runnable restrict) {
-        ByteBuffer result = ByteBuffer.allocateDirect(Integer.BYTES).order(ByteOrder.nativeOrder());
-        int pid;
+        ByteBuffer result;
         try {
+            result = ByteBuffer.allocateDirect(Integer.BYTES).order(ByteOrder.nativeOrder());
             ByteBuffer arguments = strings(builder.command());
             ByteBuffer environment = strings(builder.environment().entrySet().stream()
                     .map(variable -> variable.getKey() + "=" + variable.getValue())
                     .toList());
+            var unused = Errno.text(Errno.EPERM); // Loads the class for error messages.
             restrict.run();
             check(C.posix_spawn(
                     Libc.address(result),
@@ -132,12 +136,13 @@ final class SandboxedProcess extends Process {
                     0));
             Reference.reachabilityFence(arguments);
             Reference.reachabilityFence(environment);
-            pid = result.getInt(0);
-            handle.complete(ProcessHandle.of(pid).orElseThrow());
-        } catch (IOException | RuntimeException | LinkageError e) {
-            handle.completeExceptionally(e);
+        } catch (Throwable e) {
+            spawned.completeExceptionally(e);
             return;
         }
+        int pid = result.getInt(0);
+        spawned.complete(pid);
+        handle.join();
         long waited;
         do {
             waited = Libc.C.syscall(Syscall.WAIT4.number(), pid, Libc.address(result), 0, 0, 0, 0);
@@ -149,7 +154,7 @@ final class SandboxedProcess extends Process {
 
     private static void check(int error) throws IOException {
         if (error != 0) {
-            throw new IOException("posix_spawn failed with error " + error);
+            throw new IOException(Errno.text(error));
         }
     }
 

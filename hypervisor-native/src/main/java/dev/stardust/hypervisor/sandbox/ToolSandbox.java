@@ -27,10 +27,10 @@ import java.util.stream.Stream;
  * <p>Internal: not part of the supported API.
  */
 public final class ToolSandbox {
-    private static final List<String> PROGRAMS = List.of("/usr", "/bin", "/sbin", "/lib", "/lib64", "/nix/store");
+    private static final List<String> PROGRAMS = List.of("/usr", "/bin", "/sbin", "/lib", "/lib64", "/nix/store", "/home/linuxbrew/.linuxbrew");
 
+    /** Without /proc, where the thread that starts the program would expose this process's memory. */
     private static final List<String> PUBLIC_FILES = List.of(
-            "/proc",
             "/dev/random",
             "/dev/urandom",
             "/etc/ld.so.cache",
@@ -63,13 +63,13 @@ public final class ToolSandbox {
         return HostSystem.IS_LINUX && Landlock.abi() > 0 && SandboxedProcess.isAvailable();
     }
 
-    /** Allows reading a file or a directory tree. Paths must exist when they are named. */
+    /** Allows reading a file, a block device or a directory tree. Paths must exist when they are named. */
     public ToolSandbox read(Path path) {
-        files.read(path);
+        files.readDevice(path);
         return this;
     }
 
-    /** Allows reading a directory tree with all its extended attributes. The kernel hides some from others than root. */
+    /** Allows reading a directory tree with all its extended attributes. The kernel hides some from users other than root. */
     public ToolSandbox archive(Path directory) {
         capabilities.add(CAP_SYS_ADMIN);
         return read(directory);
@@ -87,11 +87,17 @@ public final class ToolSandbox {
         return this;
     }
 
-    /** Allows creating files of every type, mode and owner in a directory tree. */
+    /** Allows creating links, and files of every mode and owner, in a directory tree. */
     public ToolSandbox unpack(Path directory) {
         unpacks = true;
-        capabilities.addAll(Set.of(CAP_CHOWN, CAP_FOWNER, CAP_FSETID, CAP_MKNOD, CAP_SETFCAP));
+        capabilities.addAll(Set.of(CAP_CHOWN, CAP_FOWNER, CAP_FSETID, CAP_SETFCAP));
         files.unpack(directory);
+        return this;
+    }
+
+    /** Lets root also unpack device files. */
+    public ToolSandbox withDeviceFiles() {
+        capabilities.add(CAP_MKNOD);
         return this;
     }
 

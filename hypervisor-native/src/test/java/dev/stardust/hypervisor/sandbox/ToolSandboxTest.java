@@ -69,6 +69,7 @@ class ToolSandboxTest {
                 InputStream open = Files.newInputStream(directory.resolve("other"))) {
             for (String attempt : List.of(
                     "cat other",
+                    "cat /proc/$PPID/task/*/environ 2>/dev/null | grep -qa PATH=",
                     "echo >>input",
                     "touch new",
                     "chmod 600 other",
@@ -82,7 +83,7 @@ class ToolSandboxTest {
                 assertEquals(0, exitCode(shell(attempt).start()), "without the sandbox: " + attempt);
             }
             assertEquals(
-                    0, exitCode(sandbox().start(shell("test $(ls /proc/self/fd | wc -l) = 4"))), "inherited files");
+                    0, exitCode(sandbox().start(shell("for n in {3..500}; do test ! -e /proc/self/fd/$n || exit 1; done"))), "inherited files");
             assertEquals('s', open.read());
         }
     }

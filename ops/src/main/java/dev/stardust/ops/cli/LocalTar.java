@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.io.FileNotFoundException;
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
@@ -29,6 +30,9 @@ final class LocalTar implements AutoCloseable {
             ProcessBuilder builder = context.builder(command);
             process = sandbox == null ? context.start(builder) : context.start(builder, sandbox);
         } catch (IOException e) {
+            if (sandbox != null && ToolSandbox.isAvailable() && !(e instanceof FileNotFoundException)) {
+                throw e;
+            }
             throw new IOException("tar is needed to copy a directory: install it (apt-get install tar)", e);
         }
         errors = new Thread(this::forwardErrors, "tar-errors");
