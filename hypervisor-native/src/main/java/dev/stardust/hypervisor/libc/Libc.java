@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.libc;
 
+import com.kenai.jffi.MemoryIO;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -13,6 +14,9 @@ public final class Libc {
 
     private static final int MFD_CLOEXEC = 1;
     private static final Runtime RUNTIME = Runtime.getRuntime(C);
+
+    /** Agrona needs this package. Commands that start no node run without it. */
+    private static final boolean HAS_UNSAFE = Object.class.getModule().isExported("jdk.internal.misc", Libc.class.getModule());
 
     private Libc() {}
 
@@ -77,6 +81,6 @@ public final class Libc {
 
     /** The native address of a direct buffer's first byte. */
     public static long address(ByteBuffer direct) {
-        return BufferUtil.address(direct);
+        return HAS_UNSAFE ? BufferUtil.address(direct) : MemoryIO.getInstance().getDirectBufferAddress(direct);
     }
 }

@@ -58,9 +58,9 @@ public final class ToolSandbox {
     private boolean unpacks;
     private boolean fakeroot;
 
-    /** Whether this host can sandbox programs, which needs Landlock and glibc 2.34. */
+    /** Whether this host can sandbox programs, which needs x86-64, Landlock and glibc 2.34. */
     public static boolean isAvailable() {
-        return HostSystem.IS_LINUX && Landlock.abi() > 0 && SandboxedProcess.isAvailable();
+        return HostSystem.IS_LINUX && System.getProperty("os.arch").equals("amd64") && Landlock.abi() > 0 && SandboxedProcess.isAvailable();
     }
 
     /** Allows reading a file, a block device or a directory tree. Paths must exist when they are named. */
