@@ -1,10 +1,5 @@
 package dev.stardust.chaos;
 
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -34,8 +29,13 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -113,7 +113,8 @@ class TeamTest {
             AtomicBoolean done = new AtomicBoolean();
             FutureTask<Void> work = new FutureTask<>(() -> {
                 while (!done.get()) {
-                    client.run("migrate", "web", "--to", "node-" + (2 - moves.get() % 2)).ok();
+                    client.run("migrate", "web", "--to", "node-" + (2 - moves.get() % 2))
+                            .ok();
                     client.run("ps").ok();
                     moves.incrementAndGet();
                 }
@@ -148,8 +149,12 @@ class TeamTest {
                         file);
             }
             for (String vm : List.of("web", "db")) {
-                LocalCluster.await(vm + " reports", Operator.LIMIT_MS, () -> GuestLog.read(third.serialLog(vm)).last().isPresent());
-                assertEquals(0, GuestLog.read(third.serialLog(vm)).last().orElseThrow().errors());
+                LocalCluster.await(vm + " reports", Operator.LIMIT_MS, () -> GuestLog.read(third.serialLog(vm))
+                        .last()
+                        .isPresent());
+                assertEquals(
+                        0,
+                        GuestLog.read(third.serialLog(vm)).last().orElseThrow().errors());
             }
         }
     }

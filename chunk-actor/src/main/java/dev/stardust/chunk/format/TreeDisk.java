@@ -48,7 +48,8 @@ final class TreeDisk {
         try {
             Path staging = Files.createDirectory(guarded.resolve("root"));
             List<String> command = new ArrayList<>();
-            ToolSandbox sandbox = new ToolSandbox().unpack(guarded).withDeviceFiles().write(image);
+            ToolSandbox sandbox =
+                    new ToolSandbox().unpack(guarded).withDeviceFiles().write(image);
             if (!ProcessUser.isRoot()) {
                 sandbox.withFakeroot();
                 command.addAll(List.of("fakeroot", "--"));

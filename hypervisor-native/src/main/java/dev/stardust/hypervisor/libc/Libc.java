@@ -16,7 +16,8 @@ public final class Libc {
     private static final Runtime RUNTIME = Runtime.getRuntime(C);
 
     /** Agrona needs this package. Commands that start no node run without it. */
-    private static final boolean HAS_UNSAFE = Object.class.getModule().isExported("jdk.internal.misc", Libc.class.getModule());
+    private static final boolean HAS_UNSAFE =
+            Object.class.getModule().isExported("jdk.internal.misc", Libc.class.getModule());
 
     private Libc() {}
 

@@ -93,8 +93,11 @@ final class SandboxedProcess extends Process {
             check(C.posix_spawn_file_actions_addclosefrom_np(list, 3));
             if (builder.directory() != null) {
                 ByteBuffer directory = Libc.cString(builder.directory().getPath());
-                check(C.posix_spawn_file_actions_addchdir_np(list, Libc.address(directory)));
-                Reference.reachabilityFence(directory);
+                try {
+                    check(C.posix_spawn_file_actions_addchdir_np(list, Libc.address(directory)));
+                } finally {
+                    Reference.reachabilityFence(directory);
+                }
             }
             Thread thread = new Thread(() -> process.run(builder, list, restrict), "sandboxed-tool");
             thread.setDaemon(true);
@@ -126,16 +129,19 @@ final class SandboxedProcess extends Process {
                     .toList());
             var unused = Errno.text(Errno.EPERM); // Loads the class for error messages.
             restrict.run();
-            check(C.posix_spawn(
-                    Libc.address(result),
-                    arguments.getLong(0),
-                    actions,
-                    0,
-                    Libc.address(arguments),
-                    Libc.address(environment),
-                    0));
-            Reference.reachabilityFence(arguments);
-            Reference.reachabilityFence(environment);
+            try {
+                check(C.posix_spawn(
+                        Libc.address(result),
+                        arguments.getLong(0),
+                        actions,
+                        0,
+                        Libc.address(arguments),
+                        Libc.address(environment),
+                        0));
+            } finally {
+                Reference.reachabilityFence(arguments);
+                Reference.reachabilityFence(environment);
+            }
         } catch (Throwable e) {
             spawned.completeExceptionally(e);
             return;

@@ -27,7 +27,8 @@ import java.util.stream.Stream;
  * <p>Internal: not part of the supported API.
  */
 public final class ToolSandbox {
-    private static final List<String> PROGRAMS = List.of("/usr", "/bin", "/sbin", "/lib", "/lib64", "/nix/store", "/home/linuxbrew/.linuxbrew");
+    private static final List<String> PROGRAMS =
+            List.of("/usr", "/bin", "/sbin", "/lib", "/lib64", "/nix/store", "/home/linuxbrew/.linuxbrew");
 
     /** Without /proc, where the thread that starts the program would expose this process's memory. */
     private static final List<String> PUBLIC_FILES = List.of(
@@ -60,7 +61,10 @@ public final class ToolSandbox {
 
     /** Whether this host can sandbox programs, which needs x86-64, Landlock and glibc 2.34. */
     public static boolean isAvailable() {
-        return HostSystem.IS_LINUX && System.getProperty("os.arch").equals("amd64") && Landlock.abi() > 0 && SandboxedProcess.isAvailable();
+        return HostSystem.IS_LINUX
+                && System.getProperty("os.arch").equals("amd64")
+                && Landlock.abi() > 0
+                && SandboxedProcess.isAvailable();
     }
 
     /** Allows reading a file, a block device or a directory tree. Paths must exist when they are named. */

@@ -83,7 +83,10 @@ class ToolSandboxTest {
                 assertEquals(0, exitCode(shell(attempt).start()), "without the sandbox: " + attempt);
             }
             assertEquals(
-                    0, exitCode(sandbox().start(shell("for n in {3..500}; do test ! -e /proc/self/fd/$n || exit 1; done"))), "inherited files");
+                    0,
+                    exitCode(
+                            sandbox().start(shell("for n in {3..500}; do test ! -e /proc/self/fd/$n || exit 1; done"))),
+                    "inherited files");
             assertEquals('s', open.read());
         }
     }

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli;
 
-import java.io.FileNotFoundException;
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

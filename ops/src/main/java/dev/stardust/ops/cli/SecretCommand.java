@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.nio.charset.Charset;
 import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Secrets.Secret;
@@ -10,6 +9,7 @@ import java.io.Console;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.ResolvedSpec;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -9,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Update;
 import java.util.ArrayList;
@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 final class DeploymentStepsTest {
     private static DeploymentPlan.Step step(String vm, VmChange.Kind kind) {
         return new DeploymentPlan.Step(
-                VmChange.of(vm, "a", kind), VmEntry.builder().spec(ResolvedSpec.builder().name(vm).build()).build(), null, null);
+                VmChange.of(vm, "a", kind),
+                VmEntry.builder().spec(ResolvedSpec.builder().name(vm).build()).build(),
+                null,
+                null);
     }
 
     private static VmReply done(HostRequest order) {
