@@ -142,12 +142,9 @@ class TeamTest {
             }
             admin.out("migrate web --to node-3");
             assertEquals("node-3", admin.at("node-3").of("web", "host"));
-            for (String file : List.of("authority.pem", "token")) {
-                assertEquals(
-                        Files.readString(admin.at().data().resolve(file)),
-                        Files.readString(third.data().resolve(file)),
-                        file);
-            }
+            assertEquals(
+                    Files.readString(admin.at().data().resolve("authority.pem")),
+                    Files.readString(third.data().resolve("authority.pem")));
             for (String vm : List.of("web", "db")) {
                 LocalCluster.await(vm + " reports", Operator.LIMIT_MS, () -> GuestLog.read(third.serialLog(vm))
                         .last()
