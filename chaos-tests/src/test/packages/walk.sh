@@ -170,15 +170,21 @@ eventually member rm --force old
 eventually pruned "$first"
 ok "the old version is deleted after its last VM"
 
-member run -d --name pinned --host "$first_host" busybox sleep 100000
-eventually mark pinned
-member exec pinned sh -c 'echo unflushed >/note'
+member run -d --name last --host "$first_host" busybox sleep 100000
+eventually mark last
 restart_as_in_a_reboot
-eventually member exec pinned grep -q unflushed /note
-not member exec pinned test -e /dev/mark
-prints "shut down: pinned" journalctl -u stardust
-member rm --force pinned
-ok "the service shuts a VM down cleanly when the system stops, and starts it again"
+never_restarted last
+prints "moved: last" journalctl -u stardust
+# Without another host to move to, the VM is shut down.
+eventually member node drain node-2
+eventually prints "$first_host" member inspect last --format '{{.host}}'
+member exec last sh -c 'echo unflushed >/note'
+restart_as_in_a_reboot
+eventually member exec last grep -q unflushed /note
+not member exec last test -e /dev/mark
+prints "shut down: last" journalctl -u stardust
+member rm --force last
+ok "when the system stops, the service moves a VM away, or shuts it down cleanly and starts it again"
 
 stardust down "${second[@]}"
 stardust down
