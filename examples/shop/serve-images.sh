@@ -6,7 +6,8 @@ images=$(realpath "${1:?usage: serve-images.sh DIRECTORY}")
 address=${REGISTRY:-127.0.0.1:5000}
 printf '%s\n' 'version: 0.1' 'log: {level: error, accesslog: {disabled: true}}' "http: {addr: '$address'}" \
   "storage: {filesystem: {rootdirectory: '$images/registry'}}" >"$images/registry.yml"
-docker-registry serve "$images/registry.yml" 2>"$images/registry.log" &
+# The registry ends with this script, even if the script is killed.
+setpriv --pdeathsig TERM docker-registry serve "$images/registry.yml" 2>"$images/registry.log" &
 trap 'kill $!' EXIT
 for archive in "$images"/*.tar; do
   skopeo copy --quiet --retry-times 5 --dest-tls-verify=false "tarball:$archive" "docker://$address/shop/$(basename "$archive" .tar)"
