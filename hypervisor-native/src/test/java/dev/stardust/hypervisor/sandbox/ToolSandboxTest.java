@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -27,7 +26,7 @@ class ToolSandboxTest {
 
     @BeforeEach
     void createFiles() throws IOException {
-        assumeTrue(ToolSandbox.isAvailable(), "this host has no Landlock");
+        assertTrue(ToolSandbox.isAvailable(), "the sandbox needs x86-64, Landlock and glibc 2.34");
         input = Files.writeString(directory.resolve("input"), "data");
         output = Files.createDirectory(directory.resolve("output"));
         Files.writeString(directory.resolve("other"), "secret");
@@ -93,7 +92,6 @@ class ToolSandboxTest {
 
     @Test
     void aToolUnpacksLinksOnlyInItsDirectory() throws Exception {
-        assumeTrue(Landlock.abi() > 1, "this kernel's Landlock refuses hard links");
         String script = "cd output && mkdir a && touch f && ln f a/f && ln -s f l && chmod 4755 f && ! touch ../new";
         assertEquals(0, exitCode(new ToolSandbox().unpack(output).start(shell(script))));
     }
