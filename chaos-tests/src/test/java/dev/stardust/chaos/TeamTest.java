@@ -2,6 +2,7 @@ package dev.stardust.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -201,8 +202,10 @@ class TeamTest {
         Cli ann = logIn("ann", "--role operator --prefix ann", node);
         assertTrue(ann.run("whoami").ok().out().contains("role:    operator"));
 
-        ann.run(("run --name ann-1" + SMALL).split(" ")).ok();
+        ann.run(("run --name ann-1 --host node-2" + SMALL).split(" ")).ok();
         assertEquals("ann-1\n", ann.run("ps", "-q").ok().out());
+        assertEquals("node-2", admin.of("ann-1", "host"));
+        assertNotEquals(admin.of("web", "workerPid"), admin.of("ann-1", "workerPid"));
         ann.run("clone", "web", "--name", "ann-2").refused(6, "limited to names that start with 'ann'");
         ann.run(("run --name ann-2 --net nat" + SMALL).split(" ")).refused(6, "--allow-nat");
         admin.out("run --name ann-nat --net nat" + SMALL);
@@ -227,13 +230,30 @@ class TeamTest {
         }
         LocalCluster.killHost(host.at());
         admin.await("/cluster", "alive", "2");
-        admin.out("node rm --force node-3");
+        try (RaftConnection lost = raftConnection(copy);
+                RaftConnection member = raftConnection(nodes.member("node-2").data())) {
+            assertTrue(lost.responds());
+            admin.out("node rm --force node-3");
+            LocalCluster.await("the end of the lost host's connection", Operator.LIMIT_MS, () -> !lost.responds());
+            assertTrue(member.responds());
+        }
         assertFalse(admin.out("token rotate").contains("did not respond"));
         assertFalse(admin.out("cluster rotate-ca").contains("did not respond"));
         Process again = nodes.start(host.at());
         assertEquals(6, again.waitFor());
         assertTrue(Files.readString(host.at().data().resolve("node.log")).contains("this host was removed"));
         return copy;
+    }
+
+    private RaftConnection raftConnection(Path data) throws IOException {
+        Authority authority = Authority.parse(Files.readString(data.resolve("authority.key")));
+        return new RaftConnection(
+                credentials(
+                                authority,
+                                keyOf(data),
+                                Set.of(keyOf(admin.at().data()).fingerprint()))
+                        .context(),
+                HostAddress.ofPortBase("127.0.0.1", admin.at().portBase()).raftPort());
     }
 
     /** Tries the lost host's own key, a new key under its CA, and its root token. As a control, a member's key connects. */

@@ -28,6 +28,7 @@ public final class Benches {
         all.put("podman", new PodmanCommand());
         all.put("state", new StateCommand());
         all.put("store", new StoreCommand());
+        all.put("tokens", new TokensCommand());
         all.put("versions", new VersionsCommand());
         all.put("vmm", new VmmCommand());
         return all;

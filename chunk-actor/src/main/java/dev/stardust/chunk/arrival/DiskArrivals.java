@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -62,6 +63,9 @@ public final class DiskArrivals implements AutoCloseable {
     private final Map<ChunkId, Disk> disks = new HashMap<>();
 
     private final SharedMaps shared;
+    /** The manifest of each extent map that was added. Any thread may use it. */
+    private final Map<Path, ChunkId> addedRoots = new ConcurrentHashMap<>();
+
     private volatile BooleanSupplier hasSpace = () -> true;
 
     /** A disk with missing chunks. */
@@ -115,6 +119,7 @@ public final class DiskArrivals implements AutoCloseable {
      * @param root the id of the disk's manifest, which must be on this host
      */
     public void add(Path extents, ChunkId root) {
+        addedRoots.put(extents, root);
         loop.execute(() -> {
             try {
                 Optional<ExtentMap> common = shared.refresh(root);
@@ -141,6 +146,14 @@ public final class DiskArrivals implements AutoCloseable {
     /** Internal: not part of the supported API. */
     public SharedMaps maps() {
         return shared;
+    }
+
+    /**
+     * Returns the manifest that the node has put at this path. A worker can write the files in its directories, but it
+     * cannot create links, so no file's content counts. Internal: not part of the supported API.
+     */
+    public Optional<ChunkId> rootAt(Path extents) throws IOException {
+        return SharedMaps.linkedRoot(extents).or(() -> Optional.ofNullable(addedRoots.get(extents)));
     }
 
     /** Loads the unread rest of disks only while the condition holds. Internal: not part of the supported API. */
@@ -209,6 +222,7 @@ public final class DiskArrivals implements AutoCloseable {
 
     /** Stops updating the extent maps in this directory, and stops loading disks that have no other reader. */
     public void release(Path folder) {
+        addedRoots.keySet().removeIf(map -> map.startsWith(folder));
         loop.execute(() -> disks.values().forEach(disk -> {
             disk.maps.entrySet().removeIf(map -> {
                 boolean over = map.getKey().startsWith(folder);

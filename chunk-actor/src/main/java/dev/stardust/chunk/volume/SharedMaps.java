@@ -55,12 +55,16 @@ public final class SharedMaps {
 
     /** Returns the manifest of a disk's extent map. For a link, this works even if the shared map is damaged. */
     public static ChunkId rootOf(Path extents) throws IOException {
-        String name = Files.isSymbolicLink(extents)
-                ? Files.readSymbolicLink(extents).getFileName().toString()
+        Optional<ChunkId> linked = linkedRoot(extents);
+        return linked.isPresent() ? linked.get() : ExtentMap.open(extents).manifest();
+    }
+
+    /** Returns the manifest of the shared map that a file links to, or empty for any other file. */
+    public static Optional<ChunkId> linkedRoot(Path file) throws IOException {
+        String name = Files.isSymbolicLink(file)
+                ? Files.readSymbolicLink(file).getFileName().toString()
                 : "";
-        return name.matches(NAME)
-                ? ChunkId.ofHex(name)
-                : ExtentMap.open(extents).manifest();
+        return name.matches(NAME) ? Optional.of(ChunkId.ofHex(name)) : Optional.empty();
     }
 
     private static Path directory(Path store) {

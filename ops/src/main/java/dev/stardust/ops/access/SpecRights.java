@@ -44,6 +44,10 @@ public final class SpecRights {
         refuse(caller, "cannot act inside VM " + vm.name(), missingGrants(caller, vm));
     }
 
+    static boolean mayControl(Caller caller, ResolvedSpec vm) {
+        return caller.covers(vm.name()) && missingGrants(caller, vm).findAny().isEmpty();
+    }
+
     /** Fails unless the caller may use this snapshot, base or VM as a source. A snapshot also belongs to the owner of its VM. */
     public static void requireSource(Caller caller, Picture picture, String name) {
         if (name != null

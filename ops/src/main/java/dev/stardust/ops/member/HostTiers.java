@@ -19,7 +19,6 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.vm.catalog.TierPin;
-import dev.stardust.vm.disk.MissedExtents;
 import dev.stardust.vm.start.PrefetchLists;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -123,14 +122,12 @@ public final class HostTiers implements AutoCloseable {
     }
 
     /** Handles a worker's report of the extents that a disk has read. Does not block. */
-    void onReads(JsonNode report) {
+    void onReads(ChunkId root, int[] extents, JsonNode report) {
         store.reads()
                 .add(StreamSupport.stream(report.path("reads").spliterator(), false)
                         .mapToLong(JsonNode::asLong)
                         .toArray());
-        MissedExtents.pass(
-                report,
-                (root, extents) -> reports.offer(() -> maps.find(root).ifPresent(map -> onReads(map, extents))));
+        reports.offer(() -> maps.find(root).ifPresent(map -> onReads(map, extents)));
     }
 
     private void onReads(ExtentMap map, int[] extents) {

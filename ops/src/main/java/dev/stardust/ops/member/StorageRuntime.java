@@ -25,6 +25,7 @@ import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.start.BootSets;
 import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.worker.DiskOwners;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -90,6 +91,7 @@ final class StorageRuntime {
         tiers = components.add(
                 new HostTiers(member, chunks, arrivals, memory, firstReads.lists(), tierSettings.limits()));
         machineEvents = new WorkerEventRouter(
+                components.add(new DiskOwners(arrivals)),
                 tiers,
                 arrivals,
                 components.add(new DiskMender(

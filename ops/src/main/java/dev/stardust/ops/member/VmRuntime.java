@@ -13,6 +13,7 @@ import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.migration.postcopy.PostCopies;
 import dev.stardust.migration.postcopy.PostCopy;
+import dev.stardust.ops.access.WorkerGroups;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.vm.actor.ChunkBaseSaver;
@@ -38,6 +39,7 @@ import dev.stardust.vm.actor.SurplusCopies;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
@@ -112,6 +114,7 @@ final class VmRuntime {
         workers = components.add(Components.await(
                 "reconnecting to running workers",
                 Workers.open(workerSettings(workerMain), storage.machineEvents(), launcher)));
+        storage.machineEvents().checkDisksOf(workers);
         logs = new SerialLogs(DataLayout.vms(data), blocking);
         consoles = components.add(new Consoles(DataLayout.vms(data), blocking));
         SavedBoots boots = new SavedBoots(catalog, settings.fastBoot());
@@ -145,6 +148,9 @@ final class VmRuntime {
                 catalog,
                 vm -> network.relays().gate(vm).packetsWait()));
         vmHost.services().enable(clusterNetwork);
+        vmHost.services()
+                .separateWorkersBy(
+                        vm -> WorkerGroups.of(vm, catalog.now().all(Kind.TOKENS).values()));
         saver = new ChunkBaseSaver(data, storage.chunks(), vmHost, logs, blocking);
         boots.keep(saver, workers::machine);
         leftMemories = components.add(new LeftMemories(data, member.registry(), catalog, vmHost));

@@ -3,6 +3,7 @@ package dev.stardust.ops.member;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.FirstReads;
@@ -11,8 +12,11 @@ import dev.stardust.vm.disk.MissedExtents;
 import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.worker.DeviceFault;
+import dev.stardust.vm.worker.DiskOwners;
 import dev.stardust.vm.worker.MachineInfo;
+import dev.stardust.vm.worker.Workers;
 import dev.stardust.vm.worker.WorkersListener;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -23,22 +27,43 @@ import org.apache.pekko.actor.typed.ActorRef;
 final class WorkerEventRouter implements WorkersListener {
     private volatile ActorRef<HostActor.Command> host;
     private volatile ActorRef<Migrations.Command> migrations;
-    private final HostTiers tiers;
-    private final DiskArrivals arrivals;
-    private final DiskMender mender;
-    private final FirstReads firstReads;
-    private final GuestChunks guestChunks;
+    private final DiskOwners owners;
+    private final Map<String, DiskHandler> diskHandlers;
     private volatile Runnable outbox = () -> {};
     private volatile Consumer<String> memorySaved = vm -> {};
 
-    /** The arguments are notified of disk reads that find data missing or corrupt. */
+    /** All arguments but the first are notified of disk reads that find data missing or corrupt. */
     WorkerEventRouter(
-            HostTiers tiers, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads, GuestChunks guestChunks) {
-        this.guestChunks = guestChunks;
-        this.mender = mender;
-        this.tiers = tiers;
-        this.arrivals = arrivals;
-        this.firstReads = firstReads;
+            DiskOwners owners,
+            HostTiers tiers,
+            DiskArrivals arrivals,
+            DiskMender mender,
+            FirstReads firstReads,
+            GuestChunks guestChunks) {
+        this.owners = owners;
+        diskHandlers = Map.of(
+                MissedExtents.SHARED,
+                        (root, extents, body) -> {
+                            tiers.onReads(root, extents, body);
+                            firstReads.read(root, extents);
+                        },
+                MissedExtents.AWAITED,
+                        (root, extents, body) -> {
+                            arrivals.want(root, extents);
+                            firstReads.read(root, extents);
+                        },
+                MissedExtents.DAMAGED, (root, extents, body) -> mender.mend(root, extents),
+                MissedExtents.PREFETCH, (root, extents, body) -> guestChunks.prefetch(root, extents),
+                MissedExtents.MAP, (root, extents, body) -> guestChunks.map(root, extents));
+    }
+
+    @FunctionalInterface
+    private interface DiskHandler {
+        void handle(ChunkId root, int[] extents, JsonNode body);
+    }
+
+    void checkDisksOf(Workers workers) {
+        owners.watch(workers);
     }
 
     void onMemorySaved(Consumer<String> listener) {
@@ -82,18 +107,11 @@ final class WorkerEventRouter implements WorkersListener {
     @Override
     public void workerEvent(String workerId, String name, JsonNode body) {
         ActorRef<Migrations.Command> to = migrations;
-        if (name.equals(MissedExtents.SHARED)) {
-            tiers.onReads(body);
-            MissedExtents.pass(body, firstReads::read);
-        } else if (name.equals(MissedExtents.AWAITED)) {
-            MissedExtents.pass(body, arrivals::want);
-            MissedExtents.pass(body, firstReads::read);
-        } else if (name.equals(MissedExtents.DAMAGED)) {
-            MissedExtents.pass(body, mender::mend);
-        } else if (name.equals(MissedExtents.PREFETCH)) {
-            MissedExtents.pass(body, guestChunks::prefetch);
-        } else if (name.equals(MissedExtents.MAP)) {
-            MissedExtents.pass(body, guestChunks::map);
+        DiskHandler diskHandler = diskHandlers.get(name);
+        if (diskHandler != null) {
+            MissedExtents.pass(
+                    body,
+                    (root, extents) -> owners.ifOwner(workerId, root, () -> diskHandler.handle(root, extents, body)));
         } else if (name.equals(Outbox.EVENT)) {
             outbox.run();
         } else if (name.equals(MemoryOps.SAVED_EVENT)) {

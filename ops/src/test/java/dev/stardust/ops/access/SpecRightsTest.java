@@ -10,6 +10,7 @@ import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.snapshot.RecordFields;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.TokenEntry;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
@@ -171,5 +172,31 @@ class SpecRightsTest {
                 ClusterException.class,
                 () -> SpecRights.requireChange(caller, nat, vm("networks: [{type: nat}], vsock: true", null)));
         assertThrows(ClusterException.class, () -> SpecRights.requireControl(caller, nat));
+    }
+
+    @Test
+    void vmsShareAWorkerOnlyIfTheSameOperatorsMayActInThem() {
+        List<TokenEntry> tokens = List.of(
+                token(Role.OPERATOR, "shop", Grants.NONE),
+                token(Role.OPERATOR, "shop", ALL),
+                token(Role.OPERATOR, "shop-db", Grants.NONE),
+                token(Role.OPERATOR, "blog", Grants.NONE),
+                token(Role.VIEWER, "wiki", Grants.NONE));
+        ResolvedSpec plain = vm("networks: []", null);
+        List<ResolvedSpec> vms = List.of(
+                plain.named("shop-1"),
+                vm("networks: [nat]", null).named("shop-2"),
+                plain.named("shop-db"),
+                plain.named("blog-1"),
+                plain.named("mail"));
+        assertEquals(
+                vms.size(),
+                vms.stream().map(vm -> WorkerGroups.of(vm, tokens)).distinct().count());
+        assertEquals(WorkerGroups.of(vms.get(0), tokens), WorkerGroups.of(plain.named("shop-3"), tokens));
+        assertEquals("", WorkerGroups.of(plain.named("wiki"), tokens));
+    }
+
+    private static TokenEntry token(Role role, String prefix, Grants grants) {
+        return new TokenEntry("", role, prefix, grants, "", "", null);
     }
 }

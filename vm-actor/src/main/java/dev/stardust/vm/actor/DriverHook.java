@@ -31,7 +31,10 @@ record DriverHook(HostServices host) implements VmHook {
     public void expect(VmRecord vm, boolean postCopy) {
         ResolvedSpec spec = vm.spec();
         if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
-            host.workers.preStartShared(spec.hypervisor().has(Capability.CHILD_PROCESS), host.care.permit(vm) != null);
+            host.workers.preStartShared(
+                    spec.hypervisor().has(Capability.CHILD_PROCESS),
+                    host.care.permit(vm) != null,
+                    host.workerGroups.apply(spec));
         }
     }
 

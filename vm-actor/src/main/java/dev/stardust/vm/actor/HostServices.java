@@ -82,6 +82,7 @@ public final class HostServices implements SpareMachines.Host {
 
     volatile Consumer<HostActor.Submit> queues = HostActor.Submit::refuse;
     volatile Care care = Care.NONE;
+    volatile Function<ResolvedSpec, String> workerGroups = vm -> "";
     volatile Optional<PersistentMemories> persistent = Optional.empty();
     volatile Optional<VolumeReplicator> replicas = Optional.empty();
     volatile Optional<DiskReplicator> diskReplicas = Optional.empty();
@@ -139,17 +140,24 @@ public final class HostServices implements SpareMachines.Host {
         networks.enable(service);
     }
 
+    /** Lets VMs share a worker only if {@code groups} returns the same text for them. */
+    public void separateWorkersBy(Function<ResolvedSpec, String> groups) {
+        workerGroups = groups;
+    }
+
     Path directory(String vm) {
         return disks.directories().of(vm);
     }
 
     PlacedVm placed(VmRecord vm, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
-        return new PlacedVm(vm.name(), vm.epoch(), vm.spec(), () -> care.permit(vm), fillMemory);
+        return new PlacedVm(
+                vm.name(), vm.epoch(), vm.spec(), () -> care.permit(vm), fillMemory, workerGroups.apply(vm.spec()));
     }
 
     @Override
-    public PlacedVm placeSpare(ResolvedSpec spare) {
-        return placed(VmRecord.of(spare.name(), spare, 0, VmState.STARTING, ""), null);
+    public PlacedVm placeSpare(ResolvedSpec spare, String workerGroup) {
+        VmRecord vm = VmRecord.of(spare.name(), spare, 0, VmState.STARTING, "");
+        return new PlacedVm(vm.name(), vm.epoch(), spare, () -> care.permit(vm), null, workerGroup);
     }
 
     @Override

@@ -231,7 +231,7 @@ public final class LiveVm {
     }
 
     private PlacedVm placed(ResolvedSpec vm) {
-        return new PlacedVm(vm.name(), epoch(), vm, placement.permit(), null);
+        return new PlacedVm(vm.name(), epoch(), vm, placement.permit());
     }
 
     static HotplugOps.Status status(RemoteMachine machine) {

@@ -152,6 +152,11 @@ public final class DataLayout {
         return data.resolve("workers");
     }
 
+    /** One directory per shared worker, with the empty directories that become those of its VMs. */
+    public static Path placeholders(Path data) {
+        return data.resolve("placeholders");
+    }
+
     /** A link to the directory in shared memory through which workers get chunks. */
     public static Path sharedMemory(Path data) {
         return data.resolve(SHARED_MEMORY);

@@ -15,16 +15,18 @@ import java.util.function.Supplier;
  * @param epoch the epoch of its placement on this host
  * @param permit asks the cluster whether the VM may run here
  * @param fillMemory restores the persistent memory of the new machine; null if the VM has none
+ * @param workerGroup only VMs with equal groups share a worker
  */
 public record PlacedVm(
         String name,
         long epoch,
         ResolvedSpec spec,
         PermitSource permit,
-        Function<RemoteMachine, CompletionStage<?>> fillMemory) {
-    /** Describes a VM without persistent memory. */
+        Function<RemoteMachine, CompletionStage<?>> fillMemory,
+        String workerGroup) {
+    /** Describes a VM of the default group, without persistent memory. */
     public PlacedVm(String name, long epoch, ResolvedSpec spec, PermitSource permit) {
-        this(name, epoch, spec, permit, null);
+        this(name, epoch, spec, permit, null, "");
     }
 
     /** Supplies a VM's start permit from the current cluster state. */

@@ -40,7 +40,7 @@ public final class SpareGuests<M> implements AutoCloseable {
     /** The operations on the machines of spare guests. */
     public interface Machines<M> {
         /** Creates a machine, warms it up and pauses it. */
-        CompletionStage<M> prepare(ResolvedSpec spare);
+        CompletionStage<M> prepare(ResolvedSpec spare, String workerGroup);
 
         /** Resumes the machine as that VM. */
         CompletionStage<M> handOver(String spare, M machine, PlacedVm vm);
@@ -57,13 +57,18 @@ public final class SpareGuests<M> implements AutoCloseable {
 
     // Guarded by this.
     private final Map<Key, Spare<M>> waiting = new LinkedHashMap<>();
-    private final Map<String, ResolvedSpec> served = new HashMap<>();
+    private final Map<String, PlacedVm> served = new HashMap<>();
     private boolean closed;
 
     /** VMs with equal keys have interchangeable machines. The cached boot determines most of the key. */
-    private record Key(Optional<SavedState> saved, List<ResolvedSpec.Disk> disks, List<ResolvedSpec.Nic> networks) {
-        static Key of(ResolvedSpec vm) {
-            return new Key(SavedState.of(vm), vm.disks(), vm.networks());
+    private record Key(
+            Optional<SavedState> saved,
+            List<ResolvedSpec.Disk> disks,
+            List<ResolvedSpec.Nic> networks,
+            String workerGroup) {
+        static Key of(PlacedVm vm) {
+            return new Key(
+                    SavedState.of(vm.spec()), vm.spec().disks(), vm.spec().networks(), vm.workerGroup());
         }
     }
 
@@ -86,10 +91,10 @@ public final class SpareGuests<M> implements AutoCloseable {
     public CompletionStage<Optional<M>> take(PlacedVm vm) {
         Spare<M> spare;
         synchronized (this) {
-            served.put(vm.name(), vm.spec());
-            spare = waiting.remove(Key.of(vm.spec()));
+            served.put(vm.name(), vm);
+            spare = waiting.remove(Key.of(vm));
             if (spare != null && !spare.machine().isDone()) {
-                prepare(vm.spec()); // VMs arrive faster than one CPU can warm guests up.
+                prepare(vm); // VMs arrive faster than one CPU can warm guests up.
             }
         }
         if (spare == null) {
@@ -108,13 +113,13 @@ public final class SpareGuests<M> implements AutoCloseable {
 
     /** Notes that a VM has left this host. If it was eligible for a spare guest, prepares one for the next such VM. */
     public synchronized void vmRemoved(String vm) {
-        ResolvedSpec like = served.remove(vm);
+        PlacedVm like = served.remove(vm);
         if (like != null) {
             prepare(like);
         }
     }
 
-    private void prepare(ResolvedSpec like) {
+    private void prepare(PlacedVm like) {
         if (closed || waiting.containsKey(Key.of(like))) {
             return;
         }
@@ -122,7 +127,9 @@ public final class SpareGuests<M> implements AutoCloseable {
             var unused = end(waiting.remove(waiting.keySet().iterator().next()));
         }
         String name = PREFIX + UUID.randomUUID().toString().substring(24);
-        Spare<M> spare = new Spare<>(name, machines.prepare(like.named(name)).toCompletableFuture());
+        Spare<M> spare = new Spare<>(
+                name,
+                machines.prepare(like.spec().named(name), like.workerGroup()).toCompletableFuture());
         waiting.put(Key.of(like), spare);
         afterLife.execute(() -> drop(Key.of(like), spare));
         var unused = spare.machine().exceptionally(failure -> {

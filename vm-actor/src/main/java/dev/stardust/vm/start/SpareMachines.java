@@ -27,17 +27,17 @@ public record SpareMachines(
     /** The operations of the host that spare guests need. */
     public interface Host {
         /** Returns the placement under which a spare guest runs until a VM takes it over. */
-        PlacedVm placeSpare(ResolvedSpec spare);
+        PlacedVm placeSpare(ResolvedSpec spare, String workerGroup);
 
         /** Deletes all files and networks of a VM or spare guest. */
         CompletionStage<Void> delete(String vm);
     }
 
     @Override
-    public CompletionStage<RemoteMachine> prepare(ResolvedSpec spec) {
+    public CompletionStage<RemoteMachine> prepare(ResolvedSpec spec, String workerGroup) {
         Path folder = disks.directories().of(spec.name());
         return blocking.get(() -> Files.createDirectories(folder))
-                .thenCompose(made -> resume.apply(host.placeSpare(spec), cachedBoot(spec)))
+                .thenCompose(made -> resume.apply(host.placeSpare(spec, workerGroup), cachedBoot(spec)))
                 .thenCompose(machine -> GuestWarmUp.run(folder, spec, blocking.executor())
                         // A guest that already has an identity runs different code, so warm up twice.
                         .thenCompose(once -> GuestWarmUp.run(folder, spec, blocking.executor()))

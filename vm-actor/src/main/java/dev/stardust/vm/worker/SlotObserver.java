@@ -59,13 +59,13 @@ final class SlotObserver implements WorkerHandle.Observer {
                     new MachineInfo(
                             vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
         }
-        slot.retired = slot.found
+        slot.retired |= slot.found
                 && (!workers.build.equals(hello.build())
                         || lostRamDirectory(worker.folder())
                         || predatesTier(worker.folder()));
         slot.ready.complete(null);
-        if (slot.retired || (slot.found && slot.strict)) {
-            workers.shutDownIfIdle(slot);
+        if (slot.retired || (slot.found && (slot.strict || !slot.group.isEmpty()))) {
+            workers.choice.shutDownIfIdle(slot);
         }
     }
 

@@ -57,6 +57,15 @@ public record WorkerAccess(Map<String, Boolean> volumes, boolean connects, boole
         return Files.exists(file) ? SealedJson.read(file, KIND, VERSION, WorkerAccess.class) : of(now);
     }
 
+    /** Returns the directories of the volumes that a worker may open. */
+    static List<Path> volumesOf(Path worker) throws IOException {
+        return Files.exists(file(worker))
+                ? SealedJson.read(file(worker), KIND, VERSION, WorkerAccess.class).volumes.keySet().stream()
+                        .map(Path::of)
+                        .toList()
+                : List.of();
+    }
+
     /** Whether this access includes {@code needed}, and no other volume. */
     public boolean fits(WorkerAccess needed) {
         return volumes.equals(needed.volumes)

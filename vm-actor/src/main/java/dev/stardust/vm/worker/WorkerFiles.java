@@ -17,9 +17,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Builds the Landlock file access rules for workers. A worker may read the JVM's files and the
- * node's chunks, bases and layer files. It may write to its own directory, the Aeron directory and VM directories. A dedicated
- * worker gets only its VM's directory. A shared worker gets all of them, because its VMs are unknown when it starts.
+ * Builds the Landlock file access rules for workers. A worker may read the JVM's files and the node's chunks, bases and
+ * layer files. It may write to its own directory, the Aeron directory and the directories of its VMs. A worker that
+ * starts before its VMs are known gets {@link Placeholders} or a {@link SpareDirectory} for them.
  */
 @RunsIn(NODE)
 final class WorkerFiles {
@@ -83,7 +83,12 @@ final class WorkerFiles {
                 SandboxFiles.addNetworks(files, only);
             }
         }
-        if (only != null) {
+        if (only == null) {
+            new Placeholders(data)
+                    .create(folder.getFileName().toString(), settings.capacity(use.qemu()))
+                    .forEach(files::write);
+        } else {
+            files.write(made(use.spare() ? SpareDirectory.of(folder) : vms.resolve(only.vm())));
             addVolumes(files, vms.resolve(only.vm()), only.disks());
             if (only.persistent() != null) {
                 files.write(made(Path.of(only.persistent().directory())));
@@ -101,7 +106,6 @@ final class WorkerFiles {
                 .read(made(DataLayout.layerFiles(data)))
                 // Allow the parent of the aeron directory, because a restarted node recreates that directory.
                 .write(made(DataLayout.run(data)))
-                .write(made(only == null ? vms : use.spare() ? SpareDirectory.of(folder) : vms.resolve(only.vm())))
                 .write(folder);
     }
 

@@ -140,4 +140,9 @@ public record WorkerSettings(
                 requestTimeout,
                 wanted);
     }
+
+    /** Returns how many VMs a shared worker runs at most. */
+    int capacity(boolean qemu) {
+        return qemu ? maxQemus() : maxMachines;
+    }
 }

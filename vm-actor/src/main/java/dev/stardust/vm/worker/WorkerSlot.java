@@ -2,6 +2,7 @@ package dev.stardust.vm.worker;
 
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.vm.process.RunsIn;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,11 +35,17 @@ final class WorkerSlot {
     /** Whether an earlier node process started it. */
     boolean found;
 
-    /** Whether another build started it. Such a worker keeps its machines but gets no new ones. */
+    /** Whether it keeps its machines but gets no new ones, for example because another build started it. */
     boolean retired;
 
     /** The kind of VM that a pre-started dedicated worker is waiting for, otherwise null. */
     WorkerUse spareFor;
+
+    /** The group of a shared worker's VMs; null until it gets its first VM. */
+    String group;
+
+    /** Shuts the idle worker of a group down. */
+    Lane.Scheduled expiry;
 
     /** Whether its threads may be blocked on lazily loaded pages, and whether it was killed for that reason. */
     boolean mayHang;

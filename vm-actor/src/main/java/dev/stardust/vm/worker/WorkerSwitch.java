@@ -119,7 +119,7 @@ public final class WorkerSwitch implements AutoCloseable {
                 if (slot.strict) {
                     kill(slot);
                 } else {
-                    workers.shutDownIfIdle(slot);
+                    workers.choice.shutDownIfIdle(slot);
                 }
             });
         }

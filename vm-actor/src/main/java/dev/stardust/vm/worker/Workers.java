@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -43,11 +42,6 @@ public final class Workers implements AutoCloseable {
     private static final long IDLE_END_MS = 2_000;
     private static final Duration HANG_CHECK_INTERVAL = Duration.ofSeconds(1);
 
-    /** Delays pre-starting a worker, so that it does not compete with a guest that has just started. */
-    private static final Duration SPARE_DELAY = Duration.ofMillis(1_500);
-
-    private static final Duration SPARE_LIFE = Duration.ofMinutes(10);
-
     private final WorkerSettings settings;
     final WorkersListener listener;
     private final WorkerLauncher launcher;
@@ -56,6 +50,7 @@ public final class Workers implements AutoCloseable {
     final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
     private final Lane loop = Background.dedicatedLane("workers");
     final WorkerFence fence = new WorkerFence();
+    final WorkerChoice choice;
     final String build;
     volatile boolean closing;
 
@@ -63,6 +58,7 @@ public final class Workers implements AutoCloseable {
         this.settings = settings;
         this.listener = listener;
         this.launcher = launcher;
+        choice = new WorkerChoice(this, settings, loop);
         build = ProgramFiles.digest(settings.classPath());
     }
 
@@ -97,7 +93,15 @@ public final class Workers implements AutoCloseable {
      */
     public CompletionStage<RemoteMachine> create(
             CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
-        return make(Protocol.CREATE, spec, strict, permit);
+        return create(spec, strict, "", permit);
+    }
+
+    /**
+     * Creates a machine that shares a worker only with VMs of the same group. Internal: not part of the supported API.
+     */
+    public CompletionStage<RemoteMachine> create(
+            CreateMachine spec, boolean strict, String group, Supplier<CompletionStage<?>> permit) {
+        return make(Protocol.CREATE, spec, strict, group, permit);
     }
 
     /** Like {@link #create}, but also starts the machine. A single request saves a round trip. */
@@ -108,7 +112,13 @@ public final class Workers implements AutoCloseable {
     /** Creates and starts a machine, with a permit as for {@link #create}. */
     public CompletionStage<RemoteMachine> start(
             CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
-        return make(Protocol.START, spec, strict, permit);
+        return start(spec, strict, "", permit);
+    }
+
+    /** Creates and starts a machine of a group. Internal: not part of the supported API. */
+    public CompletionStage<RemoteMachine> start(
+            CreateMachine spec, boolean strict, String group, Supplier<CompletionStage<?>> permit) {
+        return make(Protocol.START, spec, strict, group, permit);
     }
 
     /**
@@ -124,30 +134,22 @@ public final class Workers implements AutoCloseable {
     }
 
     private CompletionStage<RemoteMachine> make(
-            String op, CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
+            String op, CreateMachine spec, boolean strict, String group, Supplier<CompletionStage<?>> permit) {
         return call(() -> {
             if (machines.containsKey(spec.vm())) {
                 throw new WorkerException(
                         WorkerException.Code.CONFLICT, "VM " + spec.vm() + " is already running on this host");
             }
-            WorkerUse use = permit == null
-                    ? WorkerUse.of(spec, strict)
-                    : WorkerUse.of(spec, strict).withFence();
-            WorkerSlot slot = strict ? dedicatedSlot(use) : sharedSlot(use);
-            slot.creating.add(spec.vm());
-            if (!strict && !hasCapacity(slot)) {
-                preStartWorker(use);
-            } else if (use.takesSpare()) {
-                loop.after(SPARE_DELAY.toMillis(), () -> preStartWorker(use));
-            }
-            return permitted(slot, permit)
+            return choice.assign(spec, strict, group, permit != null).thenCompose(slot -> permitted(slot, permit)
                     .thenCompose(ready -> slot.handle.request(op, spec))
+                    .exceptionallyCompose(failure ->
+                            choice.release(spec.vm()).thenCompose(done -> CompletableFuture.failedStage(failure)))
                     .handleAsync(
                             (reply, failure) -> created(
                                     slot,
                                     new MachineInfo(spec.vm(), spec.epoch(), spec.tag(), Phase.CREATED, ""),
                                     failure),
-                            loop);
+                            loop));
         });
     }
 
@@ -204,6 +206,12 @@ public final class Workers implements AutoCloseable {
                 .toArray(CompletableFuture[]::new)));
     }
 
+    /** Returns the disks of a worker's VMs, or empty if it has exited. */
+    CompletionStage<Optional<WorkerDisks>> disksOf(String worker) {
+        return CompletableFuture.supplyAsync(
+                () -> Optional.ofNullable(slots.get(worker)).map(WorkerDisks::new), loop);
+    }
+
     /** Names of the VMs whose machines are on this host. */
     public Set<String> vms() {
         return Set.copyOf(machines.keySet());
@@ -221,6 +229,7 @@ public final class Workers implements AutoCloseable {
         }
         loop.execute(() -> {
             slots.values().forEach(slot -> slot.handle.close());
+            choice.close();
             loop.shutdown();
         });
     }
@@ -293,11 +302,18 @@ public final class Workers implements AutoCloseable {
     }
 
     private CompletionStage<Void> destroyed(RemoteMachine machine) {
+        return call(() -> machine.equals(machines.get(machine.name()))
+                        ? choice.release(machine.name())
+                        : CompletableFuture.completedFuture(null))
+                .thenCompose(released -> forget(machine));
+    }
+
+    private CompletionStage<Void> forget(RemoteMachine machine) {
         return call(() -> {
             WorkerSlot slot = slots.get(machine.workerId());
             if (slot != null && machines.remove(machine.name(), machine)) {
                 slot.machines.remove(machine.name());
-                shutDownIfIdle(slot);
+                choice.shutDownIfIdle(slot);
             }
             return CompletableFuture.completedFuture(null);
         });
@@ -315,6 +331,7 @@ public final class Workers implements AutoCloseable {
                 for (Path folder : folders.filter(Files::isDirectory).toList()) {
                     found.add(adopt(folder));
                 }
+                choice.adopted();
             } catch (IOException e) {
                 throw new WorkerException(
                         WorkerException.Code.INTERNAL, "cannot look for running workers: " + e.getMessage(), e);
@@ -358,66 +375,13 @@ public final class Workers implements AutoCloseable {
         return slot;
     }
 
-    /**
-     * Returns a dedicated worker, using a pre-started one if possible. One start from saved memory is often followed by
-     * more.
-     */
-    private WorkerSlot dedicatedSlot(WorkerUse use) {
-        if (use.takesSpare()) {
-            WorkerSlot spare = spareFor(use).orElse(null);
-            if (spare != null) {
-                spare.spareFor = null;
-                if (!Files.exists(SpareDirectory.of(spare.handle.folder()))
-                        || SpareDirectory.swapInto(spare.handle.folder(), use.only())) {
-                    return spare;
-                }
-                logFailure(shutDownWorker(spare, true));
-            }
-        }
-        return spawn(use);
-    }
-
-    private Optional<WorkerSlot> spareFor(WorkerUse use) {
-        return slots.values().stream()
-                .filter(slot -> slot.spareFor != null && !slot.ending && slot.spareFor.isLike(use))
-                .findAny();
-    }
-
-    private void spawnSpare(WorkerUse like) {
-        if (!closing && spareFor(like).isEmpty()) {
-            WorkerSlot slot = spawn(new WorkerUse(like.only(), like.qemu(), true));
-            slot.spareFor = like;
-            loop.after(SPARE_LIFE.toMillis(), () -> shutDownIfIdle(slot));
-        }
-    }
-
-    private WorkerSlot sharedSlot(WorkerUse use) {
-        return slots.values().stream()
-                .filter(slot -> slot.qemu == use.qemu() && slot.fenced == use.fenced() && hasCapacity(slot))
-                .max(Comparator.comparingInt(WorkerSlot::load))
-                .orElseGet(() -> spawn(use));
-    }
-
     /** Starts a shared worker for an expected VM, unless one has capacity. Internal: not part of the supported API. */
-    public void preStartShared(boolean qemu, boolean fenced) {
+    public void preStartShared(boolean qemu, boolean fenced, String group) {
         loop.execute(() -> {
             if (!closing) {
-                preStartWorker(new WorkerUse(null, qemu, false, fenced));
+                choice.preStart(new WorkerUse(null, qemu, false, fenced), group);
             }
         });
-    }
-
-    /** Pre-starts the next worker, because a worker takes half a second to start and a VM only milliseconds. */
-    private void preStartWorker(WorkerUse use) {
-        try {
-            if (use.only() == null) {
-                sharedSlot(use);
-            } else {
-                spawnSpare(use);
-            }
-        } catch (WorkerException e) {
-            log.warn("cannot pre-start a worker for the next VM: {}", e.getMessage());
-        }
     }
 
     private void expectReady(WorkerSlot slot, Runnable otherwise) {
@@ -430,14 +394,6 @@ public final class Workers implements AutoCloseable {
                 otherwise.run();
             }
         });
-    }
-
-    private boolean hasCapacity(WorkerSlot slot) {
-        return !slot.strict
-                && !slot.ending
-                && !slot.retired
-                && !slot.ready.isCompletedExceptionally()
-                && slot.load() < (slot.qemu ? settings.maxQemus() : settings.maxMachines());
     }
 
     WorkerSlot spawn(WorkerUse use) {
@@ -465,7 +421,7 @@ public final class Workers implements AutoCloseable {
         try {
             return launcher.start(settings, folder, use);
         } catch (IOException e) {
-            WorkerAccess.forget(folder);
+            choice.forget(folder);
             throw e;
         }
     }
@@ -478,7 +434,7 @@ public final class Workers implements AutoCloseable {
                 // The machine may have been created anyway, and would then be leaked.
                 destroyUnwanted(slot, made.vm(), made.epoch());
             }
-            shutDownIfIdle(slot);
+            choice.shutDownIfIdle(slot);
             throw cause;
         }
         return register(slot, made);
@@ -493,28 +449,12 @@ public final class Workers implements AutoCloseable {
         return machine;
     }
 
-    /** Shuts down an empty worker, unless it is the only shared worker of its kind with free capacity. */
-    void shutDownIfIdle(WorkerSlot slot) {
-        if (slot.load() == 0
-                && !slot.ending
-                && slot.ready.isDone()
-                && (slot.strict
-                        || slot.retired
-                        || slots.values().stream()
-                                .anyMatch(other -> other != slot
-                                        && other.qemu == slot.qemu
-                                        && other.fenced == slot.fenced
-                                        && hasCapacity(other)))) {
-            logFailure(shutDownWorker(slot, false));
-        }
-    }
-
     void destroyUnwanted(WorkerSlot slot, String vm, long epoch) {
         slot.unwanted.add(vm);
         logFailure(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
     }
 
-    private CompletableFuture<Void> shutDownWorker(WorkerSlot slot, boolean force) {
+    CompletableFuture<Void> shutDownWorker(WorkerSlot slot, boolean force) {
         if (slot.ending) {
             return slot.gone;
         }
@@ -551,7 +491,7 @@ public final class Workers implements AutoCloseable {
                         folder.getFileName().toString(),
                         new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));
             }
-            WorkerAccess.forget(folder);
+            choice.forget(folder);
             FileTree.delete(DataLayout.workerRam(folder));
             FileTree.delete(folder);
         } catch (IOException e) {

@@ -25,7 +25,7 @@ class SpareGuestsTest {
 
     private final class Noted implements SpareGuests.Machines<String> {
         @Override
-        public CompletionStage<String> prepare(ResolvedSpec spare) {
+        public CompletionStage<String> prepare(ResolvedSpec spare, String workerGroup) {
             return next;
         }
 
@@ -54,9 +54,14 @@ class SpareGuestsTest {
     }
 
     private CompletableFuture<Optional<String>> startTaking(String vm) {
+        return startTaking(vm, "");
+    }
+
+    private CompletableFuture<Optional<String>> startTaking(String vm, String workerGroup) {
         ResolvedSpec spec = new ResolvedSpec(
                 vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
-        return spares.take(new PlacedVm(vm, 1, spec, () -> null)).toCompletableFuture();
+        return spares.take(new PlacedVm(vm, 1, spec, () -> null, null, workerGroup))
+                .toCompletableFuture();
     }
 
     @BeforeEach
@@ -96,5 +101,11 @@ class SpareGuestsTest {
         next = CompletableFuture.completedFuture("early");
         assertFalse(startTaking("third").isDone());
         assertEquals(Optional.of("early"), take("fourth"));
+    }
+
+    @Test
+    void aVmOfAnotherWorkerGroupGetsNoSpareGuest() {
+        assertEquals(Optional.empty(), startTaking("other", "shop").join());
+        assertEquals(Optional.of("machine"), take("second"));
     }
 }

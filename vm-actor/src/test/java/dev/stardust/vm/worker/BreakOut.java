@@ -155,7 +155,7 @@ enum BreakOut {
         }
     }
 
-    private static int open(String path, int flags) {
+    static int open(String path, int flags) {
         ByteBuffer name = Libc.cString(path);
         try {
             int fd = Libc.C.open(Libc.address(name), flags, 0600);

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** A worker with fake machines that runs {@link BreakOut} attempts on request. */
 final class BreakOutWorkerMain {
+    private static final int O_RDWR = 2;
     private static final int THREADS = 40;
     private static final int SYS_GETPID_OF_X32 = 0x4000_0000 | 39;
 
@@ -21,6 +22,13 @@ final class BreakOutWorkerMain {
                 Map.of(
                         "breakOut",
                         (arguments, vm, events) -> done(breakOut(arguments)),
+                        "open",
+                        (arguments, vm, events) ->
+                                done(BreakOut.open(arguments.path("path").asText(), O_RDWR)),
+                        "createPersistentMemory",
+                        (arguments, vm, events) -> done(new PersistentBlock(1L << 32, 2 << 20, "")
+                                .create()
+                                .file()),
                         "collectGarbage",
                         (arguments, vm, events) -> done(collectGarbage()),
                         "crash",

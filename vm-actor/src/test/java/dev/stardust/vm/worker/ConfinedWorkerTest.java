@@ -152,14 +152,62 @@ class ConfinedWorkerTest {
                 assertTrue(NONSENSE.getOrDefault(attempt, Set.of(0)).contains(error), attempt + " gave " + error));
     }
 
-    /** What {@code isolation: shared} means, as docs/internals/security.md says. */
     @Test
-    void sharedWorkerReadsAllVmDirectoriesButNoOtherNodeFiles() throws Exception {
+    void sharedWorkerOpensOnlyTheDirectoriesOfItsPresentVms() throws Exception {
         HostKernel.assumeLandlock();
         RemoteMachine machine = machine(true, false);
-        assertEquals(0, attempt(machine, BreakOut.READ_THE_FOLDER_OF_ANOTHER_VM));
-        assertEquals(EACCES, attempt(machine, BreakOut.READ_THE_NODES_TOKEN));
-        assertEquals(EACCES, attempt(machine, BreakOut.READ_THE_FOLDER_OF_ANOTHER_WORKER));
+        attemptAll(machine).forEach((attempt, error) -> assertNotEquals(0, error, attempt::name));
+        assertEquals(0, open(machine, "vms/a/mine"));
+
+        write("vms/other/disk-0.delta");
+        write("vms/other/window/wanted");
+        // More starts than the worker has placeholders.
+        for (int start = 0; start < 70; start++) {
+            assertEquals(EACCES, open(machine, "vms/other/disk-0.delta"));
+            RemoteMachine second = await(workers.create(spec("other").build(), false));
+            assertEquals(machine.workerId(), second.workerId());
+            assertEquals(0, open(machine, "vms/other/disk-0.delta"));
+            assertEquals(0, open(machine, "vms/other/window/wanted"));
+            await(second.destroy());
+        }
+        assertEquals("text", Files.readString(data.resolve("vms/other/disk-0.delta")));
+        assertEquals(1, Files.getAttribute(data.resolve("vms/other/disk-0.delta"), "unix:nlink"));
+    }
+
+    @Test
+    void noOtherWorkerOpensAVmsPersistentMemory() throws Exception {
+        HostKernel.assumeLandlock();
+        RemoteMachine shared = machine(true, false);
+        RemoteMachine dedicated = await(workers.create(spec("other").build(), true));
+        write("memories/db/save");
+        PersistentBlock block = new PersistentBlock(
+                1L << 32, 2 << 20, data.resolve("memories/db").toString());
+        RemoteMachine owner = await(workers.create(spec("db").persistent(block).build(), true));
+        String process = "/proc/" + owner.workerPid();
+        String memory = process + "/fd/"
+                + ask(owner, "createPersistentMemory", Map.of()).asInt();
+
+        for (String path : List.of("memories/db/save", memory)) {
+            assertEquals(0, open(owner, path), path);
+            assertEquals(EACCES, open(shared, path), path);
+            assertEquals(EACCES, open(dedicated, path), path);
+        }
+        assertEquals(EACCES, open(shared, process + "/mem"));
+        assertEquals(EACCES, open(dedicated, process + "/mem"));
+    }
+
+    private int open(RemoteMachine machine, String path) throws Exception {
+        return ask(machine, "open", Map.of("path", data.resolve(path).toString()))
+                .asInt();
+    }
+
+    private CreateMachine.Builder spec(String vm) {
+        return CreateMachine.builder()
+                .vm(vm)
+                .epoch(1)
+                .memoryMib(8)
+                .cpus(Cpus.ONE)
+                .serialLog(data.resolve("vms").resolve(vm).resolve("serial.log").toString());
     }
 
     @Test
@@ -197,9 +245,7 @@ class ConfinedWorkerTest {
     }
 
     private RemoteMachine fromBase(String vm) throws Exception {
-        String log = data.resolve("vms").resolve(vm).resolve("serial.log").toString();
-        return await(workers.create(
-                new CreateMachine(vm, 1, 8, Cpus.ONE, null, "/base", log, List.of(), Devices.NONE, ""), true));
+        return await(workers.create(spec(vm).base("/base").build(), true));
     }
 
     @Test
@@ -260,7 +306,7 @@ class ConfinedWorkerTest {
 
     @Test
     void crashStopsTheWorkerAndWritesAReport() throws Exception {
-        Path file = data.resolve("vms/crash.log");
+        Path file = data.resolve("vms/a/crash.log");
         RemoteMachine machine = machine(true, false, "-XX:ErrorFile=" + file);
         var unanswered = machine.request("crash", Map.of(), Duration.ofSeconds(LIMIT_S));
         MachineInfo gone = lost.poll(LIMIT_S, TimeUnit.SECONDS);
@@ -331,8 +377,7 @@ class ConfinedWorkerTest {
             }
         }));
         write("workers/other/log"); // Read it now, because the node removes the files of dead workers.
-        CreateMachine spec = new CreateMachine("a", 1, 8, Cpus.ONE, null, null, "/s", List.of(), devices, "");
-        return await(workers.create(spec, strict));
+        return await(workers.create(spec("a").devices(devices).build(), strict));
     }
 
     /** Returns an empty map if the thread has exited. */

@@ -75,6 +75,27 @@ class WorkersTest {
     }
 
     @Test
+    void vmsOfDifferentGroupsNeverShareAWorker() throws Exception {
+        workers = open(settings(50));
+        RemoteMachine shop = create("shop-1", "shop");
+        RemoteMachine plain = create("a");
+        assertNotEquals(shop.workerId(), plain.workerId());
+
+        workers.close();
+        workers = open(settings(50));
+        await(workers.machine("shop-1").orElseThrow().destroy());
+
+        assertEquals(plain.workerId(), create("b").workerId());
+        assertFalse(Set.of(shop.workerId(), plain.workerId())
+                .contains(create("blog-1", "blog").workerId()));
+        assertEquals(shop.workerId(), create("shop-2", "shop").workerId());
+    }
+
+    private RemoteMachine create(String vm, String group) throws Exception {
+        return await(workers.create(spec(vm, 1, "x=1"), false, group, null));
+    }
+
+    @Test
     void renamingAMachineResetsItsUptime() throws Exception {
         workers = open(settings(50));
         RemoteMachine spare = create("spare");

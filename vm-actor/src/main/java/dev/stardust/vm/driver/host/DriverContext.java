@@ -45,6 +45,7 @@ public record DriverContext(
         return workers.start(
                 create,
                 MachineRequests.needsOwnWorker(create, vm.spec()),
+                vm.workerGroup(),
                 vm.permit().get());
     }
 
@@ -53,6 +54,7 @@ public record DriverContext(
         return workers.create(
                 create,
                 MachineRequests.needsOwnWorker(create, vm.spec()),
+                vm.workerGroup(),
                 vm.permit().get());
     }
 

@@ -1,0 +1,151 @@
+package dev.stardust.vm.worker;
+
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.process.RunsIn;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Limits each shared worker to the directories of its own VMs. The rules of a running worker cannot change, so it
+ * starts with access to a set of empty directories. One of them {@linkplain DirectorySwap becomes} a VM's directory for
+ * as long as the worker has that VM.
+ *
+ * <p>A placeholder is named after its inode. While it serves a VM, the VM's former directory has that name, so the
+ * directories are the only state. Thread-safe; methods block.
+ */
+@RunsIn(NODE)
+final class Placeholders {
+    private static final Logger LOG = LoggerFactory.getLogger(Placeholders.class);
+
+    /** For VMs that have moved to a dedicated worker while they ran, and keep their placeholder until they stop. */
+    private static final int EXTRA = 10;
+
+    private final Path root;
+    private final Path vms;
+    private final Set<Path> inSwap = ConcurrentHashMap.newKeySet();
+
+    /** A deletion during a swap would delete the VM's files. */
+    private final ReadWriteLock deletion = new ReentrantReadWriteLock();
+
+    Placeholders(Path data) {
+        root = DataLayout.placeholders(data);
+        vms = DataLayout.vms(data);
+    }
+
+    /** Creates and returns the placeholders of a worker for up to {@code capacity} VMs. */
+    List<Path> create(String worker, int capacity) throws IOException {
+        Path directory = Files.createDirectories(root.resolve(worker));
+        List<Path> all = new ArrayList<>();
+        for (int i = 0; i < capacity + EXTRA; i++) {
+            Path created = Files.createDirectory(directory.resolve("new"));
+            all.add(Files.move(created, directory.resolve(inode(created))));
+        }
+        return all;
+    }
+
+    /** Gives a worker access to the directory of a VM that is not running. Does nothing if the worker has no sandbox. */
+    void grant(String worker, Path vm) throws IOException {
+        revoke(vm);
+        deletion.readLock().lock();
+        try {
+            Path directory = root.resolve(worker);
+            if (Files.isDirectory(directory) && vms.equals(vm.getParent())) {
+                Path placeholder = reserve(directory);
+                try {
+                    DirectorySwap.swap(placeholder, Files.createDirectories(vm));
+                } finally {
+                    inSwap.remove(placeholder);
+                }
+            }
+        } finally {
+            deletion.readLock().unlock();
+        }
+    }
+
+    private synchronized Path reserve(Path directory) throws IOException {
+        for (Path name : DirectorySwap.names(directory)) {
+            Path placeholder = directory.resolve(name);
+            if (!inSwap.contains(placeholder) && inode(placeholder).equals(name.toString())) {
+                inSwap.add(placeholder);
+                return placeholder;
+            }
+        }
+        throw new Exhausted();
+    }
+
+    /** Ends the access of a shared worker, if there is one, to the directory of a VM that is not running. */
+    void revoke(Path vm) throws IOException {
+        deletion.readLock().lock();
+        try {
+            if (Files.isDirectory(root) && Files.isDirectory(vm, LinkOption.NOFOLLOW_LINKS)) {
+                String inode = inode(vm);
+                for (Path worker : DirectorySwap.names(root)) {
+                    Path place = root.resolve(worker).resolve(inode);
+                    if (Files.isDirectory(place)) {
+                        swapBack(place, vm);
+                        return;
+                    }
+                }
+            }
+        } finally {
+            deletion.readLock().unlock();
+        }
+    }
+
+    private void swapBack(Path place, Path vm) throws IOException {
+        synchronized (this) {
+            inSwap.add(place);
+        }
+        try {
+            DirectorySwap.swap(place, vm);
+        } finally {
+            inSwap.remove(place);
+        }
+    }
+
+    /** Deletes the placeholders of all workers but these, and the links that an interrupted swap has left. */
+    void keepOnly(Set<String> workers) throws IOException {
+        for (Path worker : Files.isDirectory(root) ? DirectorySwap.names(root) : List.<Path>of()) {
+            if (workers.contains(worker.toString())) {
+                for (Path name : DirectorySwap.names(root.resolve(worker))) {
+                    DirectorySwap.clear(root.resolve(worker).resolve(name));
+                }
+            } else {
+                delete(worker.toString());
+            }
+        }
+    }
+
+    /** Deletes the placeholders of a worker that has exited. */
+    void delete(String worker) {
+        deletion.writeLock().lock();
+        try {
+            FileTree.delete(root.resolve(worker));
+        } catch (IOException e) {
+            LOG.warn("cannot remove {}: {}", root.resolve(worker), e.getMessage());
+        } finally {
+            deletion.writeLock().unlock();
+        }
+    }
+
+    private static String inode(Path directory) throws IOException {
+        return Files.getAttribute(directory, "unix:ino").toString();
+    }
+
+    /** All placeholders of a worker are in use, or have been deleted with their VMs. */
+    static final class Exhausted extends IOException {
+        private static final long serialVersionUID = 1;
+    }
+}
