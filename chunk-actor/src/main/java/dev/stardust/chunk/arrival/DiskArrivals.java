@@ -149,8 +149,8 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     /**
-     * Returns the manifest that the node has put at this path. A worker can write the files in its directories, but it
-     * cannot create links, so no file's content counts. Internal: not part of the supported API.
+     * Returns the manifest that the node has put at this path. Ignores file contents, because a worker can write them.
+     * A worker cannot create links. Internal: not part of the supported API.
      */
     public Optional<ChunkId> rootAt(Path extents) throws IOException {
         return SharedMaps.linkedRoot(extents).or(() -> Optional.ofNullable(addedRoots.get(extents)));

@@ -110,8 +110,6 @@ public final class HostVolumes {
                 : !volume.readOnly() && !root.isZero()) {
             // Replaces a damaged map, or a private one, which keeps its chunks from moving between tiers.
             arrivals.link(extents, ManifestStore.read(root, chunks), root);
-        } else if (!Files.isSymbolicLink(extents) && !root.isZero()) {
-            arrivals.add(extents, root);
         }
         long sizeMib = ExtentMap.open(extents).sizeBytes() / BYTES_PER_MIB;
         if (volume.sizeMib() > sizeMib) {

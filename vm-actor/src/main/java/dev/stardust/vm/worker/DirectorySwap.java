@@ -35,10 +35,16 @@ final class DirectorySwap {
     private DirectorySwap() {}
 
     /**
-     * Afterwards {@code other} names the VM's former directory, which is empty. Every file stays at its path
-     * throughout, also in a crash. Subdirectories hold only temporary files, and follow a moment later.
+     * Afterwards {@code other} names the VM's former directory, which is empty. A file that exists before the call stays
+     * at its path throughout, also in a crash. Newer files and subdirectories are moved just after the exchange. No
+     * subdirectory holds data that must outlast a crash, and a mount point stays one when it is moved.
      */
     static void swap(Path other, Path vm) throws IOException {
+        swap(other, vm, () -> {});
+    }
+
+    /** @param beforeExchange lets a test change the VM's directory meanwhile */
+    static void swap(Path other, Path vm, Placeholders.Change beforeExchange) throws IOException {
         clear(other);
         Files.setPosixFilePermissions(other, Files.getPosixFilePermissions(vm));
         Map<Path, Object> linked = new HashMap<>();
@@ -53,14 +59,24 @@ final class DirectorySwap {
             if (durable) {
                 NativeFile.syncDirectory(other);
             }
+            beforeExchange.run();
             exchange(other, vm);
         } catch (IOException | NativeException e) {
             clear(other);
             throw new IOException(e.getMessage(), e);
         }
-        catchUp(other, vm, linked);
-        if (durable) {
-            NativeFile.syncDirectory(vm.getParent());
+        try {
+            catchUp(other, vm, linked);
+            if (durable) {
+                NativeFile.syncDirectory(vm.getParent());
+            }
+        } finally {
+            // A compromised worker can make the steps above fail, and must still lose the files.
+            for (Map.Entry<Path, Object> file : linked.entrySet()) {
+                if (identity(vm.resolve(file.getKey())).equals(Optional.of(file.getValue()))) {
+                    FileTree.delete(other.resolve(file.getKey()));
+                }
+            }
         }
         clear(other);
     }
@@ -83,7 +99,11 @@ final class DirectorySwap {
         Map<Path, Object> deleted = new HashMap<>(linked);
         for (Path name : names(former)) {
             if (!identity(former.resolve(name)).equals(Optional.ofNullable(deleted.remove(name)))) {
-                Files.move(former.resolve(name), vm.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                try {
+                    Files.move(former.resolve(name), vm.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                } catch (NoSuchFileException e) {
+                    // It has just been deleted.
+                }
             }
         }
         for (Map.Entry<Path, Object> file : deleted.entrySet()) {

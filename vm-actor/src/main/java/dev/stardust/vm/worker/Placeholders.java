@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import java.util.stream.Stream;
+import java.util.HashSet;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.vm.layout.DataLayout;
@@ -29,14 +31,15 @@ import org.slf4j.LoggerFactory;
 final class Placeholders {
     private static final Logger LOG = LoggerFactory.getLogger(Placeholders.class);
 
-    /** For VMs that have moved to a dedicated worker while they ran, and keep their placeholder until they stop. */
+    /** Each VM that moves to a dedicated worker while it runs uses up a placeholder. */
     private static final int EXTRA = 10;
+
+    private static final int VM_LOCKS = 256;
 
     private final Path root;
     private final Path vms;
-    private final Set<Path> inSwap = ConcurrentHashMap.newKeySet();
-
-    /** A deletion during a swap would delete the VM's files. */
+    private final Set<Path> inSwap = new HashSet<>();
+    private final Object[] vmLocks = Stream.generate(Object::new).limit(VM_LOCKS).toArray();
     private final ReadWriteLock deletion = new ReentrantReadWriteLock();
 
     Placeholders(Path data) {
@@ -57,21 +60,18 @@ final class Placeholders {
 
     /** Gives a worker access to the directory of a VM that is not running. Does nothing if the worker has no sandbox. */
     void grant(String worker, Path vm) throws IOException {
-        revoke(vm);
-        deletion.readLock().lock();
-        try {
-            Path directory = root.resolve(worker);
+        Path directory = root.resolve(worker);
+        exclusively(vm, () -> {
+            revoke(vm, null);
             if (Files.isDirectory(directory) && vms.equals(vm.getParent())) {
                 Path placeholder = reserve(directory);
                 try {
                     DirectorySwap.swap(placeholder, Files.createDirectories(vm));
                 } finally {
-                    inSwap.remove(placeholder);
+                    setInSwap(placeholder, false);
                 }
             }
-        } finally {
-            deletion.readLock().unlock();
-        }
+        });
     }
 
     private synchronized Path reserve(Path directory) throws IOException {
@@ -85,46 +85,79 @@ final class Placeholders {
         throw new Exhausted();
     }
 
-    /** Ends the access of a shared worker, if there is one, to the directory of a VM that is not running. */
-    void revoke(Path vm) throws IOException {
-        deletion.readLock().lock();
-        try {
+    private synchronized void setInSwap(Path placeholder, boolean is) {
+        if (is) {
+            inSwap.add(placeholder);
+        } else {
+            inSwap.remove(placeholder);
+        }
+    }
+
+    /**
+     * Ends the access of a shared worker, if there is one, to the directory of a VM that is not running.
+     *
+     * @param last the worker that has run the VM, or null. The placeholder of any other worker is not used again,
+     *     because a dedicated worker may have access to it
+     */
+    void revoke(Path vm, String last) throws IOException {
+        exclusively(vm, () -> {
             if (Files.isDirectory(root) && Files.isDirectory(vm, LinkOption.NOFOLLOW_LINKS)) {
                 String inode = inode(vm);
                 for (Path worker : DirectorySwap.names(root)) {
                     Path place = root.resolve(worker).resolve(inode);
                     if (Files.isDirectory(place)) {
-                        swapBack(place, vm);
+                        swapBack(place, vm, worker.toString().equals(last));
                         return;
                     }
                 }
+            }
+        });
+    }
+
+    private void swapBack(Path place, Path vm, boolean reuse) throws IOException {
+        setInSwap(place, true);
+        try {
+            DirectorySwap.swap(place, vm);
+            if (!reuse) {
+                Files.delete(place);
+            }
+        } finally {
+            setInSwap(place, false);
+        }
+    }
+
+    /** Two swaps of one directory would delete its files, and so would the deletion of a placeholder during a swap. */
+    private void exclusively(Path vm, Change change) throws IOException {
+        deletion.readLock().lock();
+        try {
+            synchronized (vmLocks[Math.floorMod(vm.hashCode(), vmLocks.length)]) {
+                change.run();
             }
         } finally {
             deletion.readLock().unlock();
         }
     }
 
-    private void swapBack(Path place, Path vm) throws IOException {
-        synchronized (this) {
-            inSwap.add(place);
-        }
-        try {
-            DirectorySwap.swap(place, vm);
-        } finally {
-            inSwap.remove(place);
+    /** A change of directories. */
+    @FunctionalInterface
+    interface Change {
+        void run() throws IOException;
+    }
+
+    /** Deletes the placeholders of all workers but these. */
+    void keepOnly(Set<String> workers) throws IOException {
+        for (Path worker : Files.isDirectory(root) ? DirectorySwap.names(root) : List.<Path>of()) {
+            if (!workers.contains(worker.toString())) {
+                delete(worker.toString());
+            }
         }
     }
 
-    /** Deletes the placeholders of all workers but these, and the links that an interrupted swap has left. */
-    void keepOnly(Set<String> workers) throws IOException {
-        for (Path worker : Files.isDirectory(root) ? DirectorySwap.names(root) : List.<Path>of()) {
-            if (workers.contains(worker.toString())) {
-                for (Path name : DirectorySwap.names(root.resolve(worker))) {
-                    DirectorySwap.clear(root.resolve(worker).resolve(name));
-                }
-            } else {
-                delete(worker.toString());
-            }
+    /** Deletes the links that an interrupted swap has left in a worker's placeholders. */
+    void clear(String worker) throws IOException {
+        Path directory = root.resolve(worker);
+        for (Path name : Files.isDirectory(directory) ? DirectorySwap.names(directory) : List.<Path>of()) {
+            DirectorySwap.clear(directory.resolve(name));
         }
     }
 

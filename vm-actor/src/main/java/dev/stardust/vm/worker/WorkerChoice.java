@@ -52,7 +52,7 @@ final class WorkerChoice {
         WorkerUse use = fenced ? WorkerUse.of(vm, strict).withFence() : WorkerUse.of(vm, strict);
         if (strict) {
             // A shared worker still has the directory if the node or an earlier dedicated worker was killed.
-            return release(vm.vm()).thenApplyAsync(released -> assignDedicated(use), loop);
+            return release(vm.vm(), null).thenApplyAsync(released -> assignDedicated(use), loop);
         }
         WorkerSlot slot = sharedSlot(use, group);
         join(slot, group);
@@ -79,16 +79,26 @@ final class WorkerChoice {
                         loop);
     }
 
-    /** Ends the access of shared workers to the directory of a VM that has no machine. A failure is only logged. */
-    CompletableFuture<Void> release(String vm) {
+    /**
+     * Ends the access of shared workers to the directory of a VM that has no machine. Never fails.
+     *
+     * @param last the worker that has had the machine, or null
+     */
+    CompletableFuture<Void> release(String vm, WorkerSlot last) {
         Path directory = DataLayout.vms(settings.workersDir().getParent()).resolve(vm);
-        return swap(() -> placeholders.revoke(directory)).exceptionally(failure -> {
-            LOG.warn("cannot end a shared worker's access to {}: {}", directory, Causes.text(failure));
-            return null;
-        });
+        return swap(() -> placeholders.revoke(directory, last == null ? null : last.handle.id()))
+                .exceptionallyAsync(
+                        failure -> {
+                            LOG.warn("cannot end a shared worker's access to {}: {}", directory, Causes.text(failure));
+                            if (last != null) {
+                                last.retired = true;
+                            }
+                            return null;
+                        },
+                        loop);
     }
 
-    private CompletableFuture<Void> swap(Swap swap) {
+    private CompletableFuture<Void> swap(Placeholders.Change swap) {
         return CompletableFuture.runAsync(
                 () -> {
                     try {
@@ -98,11 +108,6 @@ final class WorkerChoice {
                     }
                 },
                 swaps);
-    }
-
-    @FunctionalInterface
-    private interface Swap {
-        void run() throws IOException;
     }
 
     private WorkerSlot assignDedicated(WorkerUse use) {
@@ -214,6 +219,12 @@ final class WorkerChoice {
         for (WorkerSlot slot : workers.slots.values()) {
             Path file = groupFile(slot.handle.folder());
             slot.group = Files.exists(file) ? Files.readString(file) : "";
+            try {
+                placeholders.clear(slot.handle.id());
+            } catch (IOException e) {
+                LOG.warn("worker {} gets no more VMs, because its placeholders cannot be emptied: {}", slot.handle.id(), e.toString());
+                slot.retired = true;
+            }
         }
         placeholders.keepOnly(workers.slots.keySet());
     }

@@ -25,7 +25,7 @@ final class WorkerDisks {
         worker = slot.handle.folder();
         vms = Stream.concat(slot.machines.keySet().stream(), slot.creating.stream())
                 .toList();
-        olderBuild = slot.found && slot.retired;
+        olderBuild = slot.strict && slot.found && slot.retired;
     }
 
     /** Returns the files that may be extent maps of the worker's disks. Blocks. */

@@ -143,7 +143,7 @@ public final class Workers implements AutoCloseable {
             return choice.assign(spec, strict, group, permit != null).thenCompose(slot -> permitted(slot, permit)
                     .thenCompose(ready -> slot.handle.request(op, spec))
                     .exceptionallyCompose(failure ->
-                            choice.release(spec.vm()).thenCompose(done -> CompletableFuture.failedStage(failure)))
+                            choice.release(spec.vm(), slot).thenCompose(done -> CompletableFuture.failedStage(failure)))
                     .handleAsync(
                             (reply, failure) -> created(
                                     slot,
@@ -303,7 +303,7 @@ public final class Workers implements AutoCloseable {
 
     private CompletionStage<Void> destroyed(RemoteMachine machine) {
         return call(() -> machine.equals(machines.get(machine.name()))
-                        ? choice.release(machine.name())
+                        ? choice.release(machine.name(), slots.get(machine.workerId()))
                         : CompletableFuture.completedFuture(null))
                 .thenCompose(released -> forget(machine));
     }

@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import java.nio.file.StandardCopyOption;
+import java.util.stream.IntStream;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -59,10 +62,13 @@ class PlaceholdersTest {
         placeholders.grant("w-1", vm);
         Placeholders restarted = new Placeholders(data);
         restarted.keepOnly(Set.of("w-1"));
+        restarted.clear("w-1");
         restarted.create("w-2", 1);
         restarted.grant("w-2", vm);
         assertFalse(isPlaceholder(vm));
-        for (Path placeholder : all) {
+        List<Path> left = all.stream().filter(Files::exists).toList();
+        assertEquals(all.size() - 1, left.size(), "a dedicated worker may have access to the used one");
+        for (Path placeholder : left) {
             assertTrue(isPlaceholder(placeholder));
             assertEquals(List.of(), DirectorySwap.names(placeholder));
         }
@@ -73,7 +79,7 @@ class PlaceholdersTest {
     void aVmKeepsItsFilesWhenItsWorkerDies() throws IOException {
         placeholders.grant("w-1", vm);
         placeholders.keepOnly(Set.of());
-        placeholders.revoke(vm);
+        placeholders.revoke(vm, "w-1");
         assertEquals(List.of(), DirectorySwap.names(data.resolve("placeholders")));
         assertVmIsWhole();
     }
@@ -85,5 +91,32 @@ class PlaceholdersTest {
         }
         assertThrows(Placeholders.Exhausted.class, () -> placeholders.grant("w-1", vm));
         assertVmIsWhole();
+    }
+
+    @Test
+    void concurrentRevocationsLoseNoFile() throws IOException {
+        for (int round = 0; round < 20; round++) {
+            placeholders.grant("w-1", vm);
+            IntStream.range(0, 4).parallel().forEach(thread -> assertDoesNotThrow(() -> placeholders.revoke(vm, "w-1")));
+            assertFalse(isPlaceholder(vm));
+            assertVmIsWhole();
+        }
+    }
+
+    @Test
+    void aSwapKeepsTheChangesThatWereMadeMeanwhile() throws IOException {
+        Files.writeString(vm.resolve("replaced"), "old");
+        Files.writeString(vm.resolve("deleted"), "old");
+        DirectorySwap.swap(all.get(0), vm, () -> {
+            Files.writeString(vm.resolve("created"), "new");
+            Files.move(Files.writeString(vm.resolve("tmp"), "new"), vm.resolve("replaced"), StandardCopyOption.ATOMIC_MOVE);
+            Files.delete(vm.resolve("deleted"));
+        });
+        for (String name : List.of("created", "replaced")) {
+            assertEquals("new", Files.readString(vm.resolve(name)));
+            Files.delete(vm.resolve(name));
+        }
+        assertVmIsWhole();
+        assertEquals(List.of(), DirectorySwap.names(all.get(0)));
     }
 }
