@@ -81,6 +81,10 @@
         <directory>src/main/resources</directory>
       </resource>
       <resource>
+        <directory>target/dashboard/dist</directory>
+        <targetPath>dev/stardust/ops/dashboard</targetPath>
+      </resource>
+      <resource>
         <directory>src/main/filtered</directory>
         <filtering>true</filtering>
       </resource>
@@ -91,6 +95,16 @@
         <artifactId>exec-maven-plugin</artifactId>
         <version>3.5.0</version>
         <executions>
+          <execution>
+            <id>dashboard</id>
+            <phase>generate-resources</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${project.basedir}/src/dashboard/build.sh</executable>
+            </configuration>
+          </execution>
           <execution>
             <id>launcher</id>
             <phase>process-resources</phase>

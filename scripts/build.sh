@@ -22,7 +22,7 @@ main_sources() {
   for module in hypervisor-native cluster chunk-actor vm-actor migration scheduler ops; do
     printf '%s\n' "$root/$module/src/main"
   done
-  printf '%s\n' "$root"/ops/src/{client,launcher}
+  printf '%s\n' "$root"/ops/src/{client,dashboard,launcher}
   printf '%s\n' "$root/hypervisor-native/src/guest" "$root"/vm-actor/src/{agent,container,memory,qemu} "$root/migration/src/pages"
 }
 
@@ -37,7 +37,7 @@ build() { # [command...]
     return
   fi
   preflight_build
-  echo "stardust: building (the first build downloads libraries from Maven Central)"
+  echo "stardust: building (the first build downloads libraries from Maven Central and npm)"
   local start=$SECONDS
   # Maven leaves the jars of other versions behind, and they would get on the class path.
   rm -f "$STAMP" "$program"/ops-*.jar "$LIB"/*.jar

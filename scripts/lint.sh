@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks the sources and changes none: shellcheck on shell scripts, Spotless and Error Prone on all Java.
+# Checks the sources and changes none: shellcheck on shell scripts, Spotless and Error Prone on all Java, Biome and tsc on
+# the dashboard.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -18,9 +19,10 @@ shell_scripts | xargs -d '\n' shellcheck || failed+=(shellcheck)
 mvn -B -q spotless:check || failed+=("Spotless (run './stardust check' to format the code)")
 # Not quiet: Maven would hide the warnings that fail the build.
 mvn -B -Plint test-compile | sed '/^\[INFO\]/d' || failed+=("Error Prone")
+ops/src/dashboard/lint.sh "$(<ops/target/classpath)" || failed+=("Biome or tsc")
 
 if [ "${#failed[@]}" -gt 0 ]; then
   printf 'stardust: the lint failed: %s\n' "${failed[@]}" >&2
   exit 1
 fi
-echo "stardust: the lint passed: shellcheck, Spotless, Error Prone"
+echo "stardust: the lint passed: shellcheck, Spotless, Error Prone, Biome, tsc"

@@ -63,6 +63,9 @@ preflight_build() {
       problem "JDK ${java:-unknown} is not supported: version 17 to 25 is required" "export JAVA_HOME=/path/to/jdk   (Debian: $(jdk_package))"
     fi
   fi
+  if command -v node >/dev/null && [ "$(node -p 'parseInt(process.versions.node)')" -lt 18 ]; then
+    problem "Node.js $(node -v) is too old for the dashboard: version 18.17 or later is required" "put a newer Node.js first in PATH (https://nodejs.org/en/download)"
+  fi
   preflight_disk "$root" "${STARDUST_NEED_DISK_MIB:-5000}"
   [ -z "$preflight_failed" ] || exit "$EXIT_REFUSED"
 }
@@ -116,6 +119,7 @@ missing_packages() { # purpose
   local wanted=()
   command -v javac >/dev/null || wanted+=("$(jdk_package)")
   command -v mvn >/dev/null || wanted+=(maven)
+  command -v npm >/dev/null || wanted+=(npm) # For the dashboard.
   command -v gcc >/dev/null || wanted+=(gcc)
   [ -e /usr/include/linux/kvm.h ] && [ -e /usr/include/stdio.h ] || wanted+=(libc6-dev linux-libc-dev)
   command -v ld >/dev/null || wanted+=(binutils)
@@ -223,6 +227,7 @@ missing_packages() { # purpose
     bench | test)
       command -v qemu-img >/dev/null || wanted+=(qemu-utils)
       [ -x /usr/bin/memcached ] || wanted+=(memcached)
+      command -v chromedriver >/dev/null || wanted+=(chromium chromium-driver fonts-dejavu-core)
       ;;
   esac
   case "$1" in

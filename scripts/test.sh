@@ -29,7 +29,10 @@ run_tests() { # test or soak, arguments
     esac
   done
   preflight test
-  [ "$only" != lint ] || exec "$root/scripts/lint.sh"
+  if [ "$only" = lint ]; then
+    build # The dashboard's types come from the built API.
+    exec "$root/scripts/lint.sh"
+  fi
   mkdir -p "$root/target"
   rm -f "$STAGES"
   stage "building"

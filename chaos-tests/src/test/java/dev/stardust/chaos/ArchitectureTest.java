@@ -233,6 +233,8 @@ class ArchitectureTest {
                                     "dev.stardust.ops.resource..",
                                     // Builds images, copies files and starts local nodes.
                                     "dev.stardust.ops.build..",
+                                    // The checks that doctor shares with the dashboard.
+                                    "dev.stardust.ops.status..",
                                     // Translates Compose files.
                                     "dev.stardust.ops.compose..",
                                     "dev.stardust.ops.copy..",

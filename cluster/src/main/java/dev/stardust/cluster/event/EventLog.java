@@ -1,5 +1,6 @@
 package dev.stardust.cluster.event;
 
+import java.util.concurrent.CompletableFuture;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.background.Background;
@@ -41,6 +42,8 @@ public final class EventLog implements AutoCloseable {
     private int lines = 2 * KEPT;
 
     private long written;
+
+    private CompletableFuture<Void> next = new CompletableFuture<>();
 
     /** Loads the events in {@code file} and appends to it. Unreadable lines are skipped. */
     public EventLog(Path file, LongSupplier clockMs) throws IOException {
@@ -110,6 +113,9 @@ public final class EventLog implements AutoCloseable {
                 aboutVm);
         keep(event);
         writer.offer(() -> write(event));
+        CompletableFuture<Void> awaited = next;
+        next = new CompletableFuture<>();
+        awaited.complete(null);
     }
 
     private static String cut(String text, int longest) {
@@ -126,6 +132,11 @@ public final class EventLog implements AutoCloseable {
     /** Returns the number of the newest event; 0 if there is none. */
     public synchronized long last() {
         return kept.isEmpty() ? 0 : kept.getLast().number();
+    }
+
+    /** Completes once the newest event is not the one of that number. Actions on the result must not block. */
+    synchronized CompletableFuture<Void> changeFrom(long number) {
+        return last() == number ? next : CompletableFuture.completedFuture(null);
     }
 
     /** Returns the events after that number, oldest first. */

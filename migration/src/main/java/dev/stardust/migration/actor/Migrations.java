@@ -93,6 +93,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** Asks for the progress of a migration. */
     public record GetProgress(String attempt, ActorRef<MigrationProgress> replyTo) implements Command, ClusterMessage {}
 
+    /** Returns the id for {@link GetProgress} of a VM's latest migration from that epoch. Internal: not part of the supported API. */
+    public static String latestOf(String vm, long epoch) {
+        return "latest/" + vm + "@" + epoch;
+    }
+
     /** Asks a migration's target for a piece of the page index that its session named. See {@link IndexSource}. */
     public record GetIndex(String id, long offset, ActorRef<IndexPiece> replyTo) implements Command, ClusterMessage {}
 
@@ -251,7 +256,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                                     + " by post-copy: an older Stardust started it. Restart it, or omit --post-copy"));
             return this;
         }
-        progress.open(attempt.id());
+        progress.open(attempt.id(), latestOf(attempt.vm(), attempt.epoch()));
         m.order().replyTo().tell(new Answer(null, ""));
         MigrationLimits own = terms.over(limits);
         if (SuspendedOffer.in(m.spec()).isPaused()) {

@@ -42,6 +42,13 @@ final class ProgressTracker {
 
         /** Null unless the migration uses post-copy. */
         private PostCopy.Progress postCopy;
+
+        /** The other id under which the VM's latest migration is found. */
+        private final String alias;
+
+        AttemptProgress(String alias) {
+            this.alias = alias;
+        }
     }
 
     private final Map<String, AttemptProgress> pages = new LinkedHashMap<>() {
@@ -51,8 +58,8 @@ final class ProgressTracker {
         }
     };
 
-    void open(String attempt) {
-        pages.put(attempt, new AttemptProgress());
+    void open(String attempt, String alias) {
+        pages.put(attempt, new AttemptProgress(alias));
     }
 
     void phase(String attempt, Effect.Report report) {
@@ -163,7 +170,11 @@ final class ProgressTracker {
     }
 
     MigrationProgress read(String attempt) {
-        AttemptProgress page = pages.get(attempt);
+        AttemptProgress page = pages.containsKey(attempt)
+                ? pages.get(attempt)
+                : pages.values().stream()
+                        .filter(each -> each.alias.equals(attempt))
+                        .reduce(null, (earlier, later) -> later);
         if (page == null) {
             return MigrationProgress.UNKNOWN;
         }

@@ -10,7 +10,7 @@ final class ProgressTrackerTest {
     @Test
     void onlyAMigrationWhoseRoundDoesNotAdvanceIsStalled() {
         ProgressTracker tracker = new ProgressTracker();
-        tracker.open("m");
+        tracker.open("m", "web");
         tracker.roundProgress("m", new RoundSoFar(1, 5, 10, 1));
         long limitNs = System.nanoTime() + ProgressTracker.STALL_LIMIT.toNanos() + 1;
         assertFalse(tracker.isStalled("m", System.nanoTime()));

@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.ops.resource.Dashboard;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.api.AccessControl.Origin;
 import dev.stardust.ops.api.ApiServer;
@@ -23,6 +24,8 @@ final class Auditor {
     /** The operations that get no event, but that open a console, change a secret or hand out state or credentials. */
     private static final Set<Operation<?, ?>> SENSITIVE = Set.of(
             Guests.CONSOLE,
+            Dashboard.TICKET,
+            Dashboard.SESSION,
             Bundles.CHUNKS,
             Uploads.GET,
             Clusters.BACKUP,

@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.oci.Registries;
 import dev.stardust.ops.api.Call;
@@ -58,6 +59,10 @@ final class RequestRights {
             Api.JOBS,
             Api.DESCRIPTION,
             Tokens.SELF,
+            Dashboard.PROBLEMS,
+            Dashboard.TICKET,
+            Dashboard.SESSION,
+            Dashboard.CONVERT,
             Nodes.SELF,
             Nodes.MEMORY,
             Nodes.CLUSTER,

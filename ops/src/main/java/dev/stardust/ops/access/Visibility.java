@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.ops.resource.Dashboard;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -47,7 +48,7 @@ final class Visibility {
     private Visibility() {}
 
     static boolean isFiltered(Operation<?, ?> operation) {
-        return LISTS.containsKey(operation) || operation.equals(Upkeep.EVENTS) || operation.equals(Upkeep.EVENT_STREAM);
+        return LISTS.containsKey(operation) || operation.equals(Dashboard.OVERVIEW) || operation.equals(Upkeep.EVENTS) || operation.equals(Upkeep.EVENT_STREAM);
     }
 
     static Object of(Operation<?, ?> operation, Caller caller, Object response) {
@@ -73,6 +74,14 @@ final class Visibility {
                     page.cursor(),
                     page.more(),
                     page.silent());
+        }
+        if (response instanceof Dashboard.Overview all) {
+            return new Dashboard.Overview(
+                    all.node(),
+                    all.majority(),
+                    all.hosts(),
+                    all.vms().stream().filter(vm -> caller.covers(vm.name())).toList(),
+                    all.moves().stream().filter(move -> caller.covers(move.vm())).toList());
         }
         if (LISTS.containsKey(operation)) {
             ArrayNode items = Api.JSON.valueToTree(response);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Dashboard;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -48,6 +49,9 @@ public final class ApiServer implements AutoCloseable {
     private static final int MAX_BODY_BYTES = 4 << 20;
     private static final int MAX_THREADS = 24;
     private static final String CALLER = "stardust.caller";
+
+    /** The {@link Call} parameter with the caller's token. Only the sign-in operations get it. */
+    private static final String CREDENTIAL = "Authorization";
 
     private final Routes routes;
     private final Door door;
@@ -117,6 +121,9 @@ public final class ApiServer implements AutoCloseable {
         });
         routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"), call.caller())));
         routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
+        routes.on(Dashboard.TICKET, call -> CompletableFuture.completedStage(authenticator.signIns.ticket(call.word(CREDENTIAL))));
+        routes.on(Dashboard.SESSION, call -> CompletableFuture.completedStage(authenticator.signIns.session(call.word(CREDENTIAL))));
+        new DashboardFiles(authenticator::mayCarryToken).addTo(server);
         routes.operations().forEach(this::serve);
     }
 
@@ -146,9 +153,13 @@ public final class ApiServer implements AutoCloseable {
             if (!reads) {
                 unknown.checkQuery(ctx.queryParamMap());
             }
+            Map<String, List<String>> parameters = parameters(ctx, query.keySet(), origin);
+            if (operation.answer() == Dashboard.Credential.class) {
+                parameters.put(CREDENTIAL, List.of(authenticator.credential(ctx)));
+            }
             Call<Q> call = new Call<>(
                     reads ? null : body(ctx, operation.request(), unknown),
-                    parameters(ctx, query.keySet(), origin),
+                    parameters,
                     null,
                     caller);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));

@@ -1,5 +1,7 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Dashboard;
+import java.time.Instant;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
@@ -14,11 +16,15 @@ final class Authenticator {
     private static final String BEARER = "Bearer ";
     private static final String CERTIFICATES = "jakarta.servlet.request.X509Certificate";
 
+    private static final String REDEEMED = "stardust.redeemed";
+
+    final SignIns signIns;
     private final Door door;
     private final FailedSignIns failures = new FailedSignIns(System::nanoTime);
 
     Authenticator(Door door) {
         this.door = door;
+        signIns = new SignIns(door::token, Instant::now);
     }
 
     /** Returns the request's bearer token, or empty text. */
@@ -27,13 +33,25 @@ final class Authenticator {
         return header != null && header.startsWith(BEARER) ? header.substring(BEARER.length()) : "";
     }
 
+    /** Returns the request's token, or the token that its ticket stands for. The first call uses the ticket up. */
+    String credential(Context ctx) {
+        String token = token(ctx);
+        if (!SignIns.isTicket(token) || !ctx.path().equals("/v1" + Dashboard.SESSION.path())) {
+            return token;
+        }
+        if (ctx.attribute(REDEEMED) == null) {
+            ctx.attribute(REDEEMED, signIns.redeem(token).orElse(token));
+        }
+        return ctx.attribute(REDEEMED);
+    }
+
     /** Returns a source of the request's caller, which throws once the caller's token or host key is no longer valid. */
     Supplier<Caller> callerOf(Context ctx) {
         X509Certificate certificate =
                 ctx.req().getAttribute(CERTIFICATES) instanceof X509Certificate[] chain && chain.length > 0
                         ? chain[0]
                         : null;
-        String token = token(ctx);
+        String token = credential(ctx);
         String address = ctx.ip();
         return () -> Optional.ofNullable(certificate)
                 .flatMap(door.access()::callerOf)
@@ -41,7 +59,8 @@ final class Authenticator {
     }
 
     /** A valid token is never limited, so that nobody can lock its holder out. */
-    private Caller holderOf(String token, String address) {
+    private Caller holderOf(String given, String address) {
+        String token = signIns.tokenIn(given).orElse(given);
         if (!token.isEmpty() && door.isRootToken(token)) {
             return Caller.ADMINISTRATOR;
         }
@@ -58,6 +77,10 @@ final class Authenticator {
                     ErrorCode.REFUSED,
                     named.isPresent()
                             ? named.get().whyRejected()
+                            : SignIns.isTicket(token)
+                            ? "this sign-in link was already used or has expired: run 'stardust ui' again"
+                            : SignIns.isSession(token)
+                            ? "the session has expired, or the root token was rotated: run 'stardust ui' again"
                             : "wrong or missing API token: pass the node's token file with --token-file or"
                                     + " STARDUST_TOKEN_FILE. To use the systemd service, join the group 'stardust' and log in again",
                     ErrorDetail.Kind.TOKEN_REJECTED.detail());

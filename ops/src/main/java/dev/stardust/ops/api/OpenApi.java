@@ -1,5 +1,8 @@
 package dev.stardust.ops.api;
 
+import java.io.IOException;
+import dev.stardust.ops.resource.Dashboard;
+import java.nio.file.Path;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -57,6 +60,7 @@ final class OpenApi {
             Bundles.class,
             Checks.class,
             Clusters.class,
+            Dashboard.class,
             Encryption.class,
             Deployments.class,
             Distribution.class,
@@ -93,6 +97,15 @@ final class OpenApi {
 
     static JsonNode describe(Routes routes) {
         return new OpenApi(routes).document();
+    }
+
+    /** Writes the description of all operations to a file, from which the dashboard's types are generated. */
+    public static void main(String[] args) throws IOException {
+        Routes all = new Routes();
+        constants().keySet().forEach(operation -> all.on(operation, call -> {
+            throw new UnsupportedOperationException();
+        }));
+        Api.JSON.writeValue(Path.of(args[0]).toFile(), describe(all));
     }
 
     /** Returns every operation with the constant that defines it. */

@@ -1,5 +1,8 @@
 package dev.stardust.ops.cli;
 
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import java.net.Socket;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
@@ -367,5 +370,28 @@ public final class ApiClient {
         }
         return new CliException(
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());
+    }
+
+    /** Returns the address for a browser, or empty if no browser would accept the node's certificate. */
+    Optional<String> browserOrigin() {
+        return sockets == null || verifiesName
+                ? Optional.of((sockets == null ? "http://" : "https://") + address)
+                : Optional.empty();
+    }
+
+    /** Opens a direct TLS connection to a node with the cluster's own certificate. */
+    Socket connectTls() throws IOException {
+        int colon = address.lastIndexOf(':');
+        Socket socket = sockets.createSocket();
+        try {
+            socket.connect(
+                    new InetSocketAddress(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))),
+                    CONNECT_TIMEOUT_MS);
+            socket.setTcpNoDelay(true);
+            return socket;
+        } catch (IOException e) {
+            socket.close();
+            throw e;
+        }
     }
 }

@@ -1,5 +1,10 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.status.StatusChecks;
+import dev.stardust.ops.status.ClusterChecks;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.resource.Checks;
@@ -128,7 +133,7 @@ final class DoctorCommand implements Callable<Integer> {
             add(THIS_MACHINE, Finding.error("node", e.getMessage(), fix));
             return false;
         }
-        ClusterChecks.ofHost(() -> client.ask(Checks.HOST, null)).forEach(finding -> add(self.name(), finding));
+        RemoteHostChecks.ofHost(() -> client.ask(Checks.HOST, null)).forEach(finding -> add(self.name(), finding));
         if (self.state().equals("standby")) {
             add(self.name(), Finding.error("node", "the node is in no cluster", data.command("up")));
             return true;
@@ -156,13 +161,13 @@ final class DoctorCommand implements Callable<Integer> {
             if (!host.state().equals("alive")) {
                 add(host.name(), ClusterChecks.absent(host));
             } else if (!host.id().equals(self.id())) {
-                ClusterChecks.ofHost(() -> options.at(host.address()).client().ask(Checks.HOST, null))
+                RemoteHostChecks.ofHost(() -> options.at(host.address()).client().ask(Checks.HOST, null))
                         .forEach(finding -> add(host.name(), finding));
             }
         }
         ClusterChecks.ofCluster(cluster).forEach(finding -> add("", finding));
         if (!cluster.leader().equals(Nodes.NO_LEADER)) {
-            StatusChecks.all(StatusChecks.of(client), data.command("up")).forEach(finding -> add("", finding));
+            StatusChecks.all(requestsOf(client), data.command("up")).forEach(finding -> add("", finding));
             NetworkChecks.run(() -> client.ask(Networks.PROBE, null), this::addToGroup);
         }
     }
@@ -207,5 +212,18 @@ final class DoctorCommand implements Callable<Integer> {
             }
         }
         out.println("errors: " + count("error") + ", warnings: " + count("warning"));
+    }
+
+    private static StatusChecks.Api requestsOf(ApiClient client) {
+        return new StatusChecks.Api() {
+            @Override
+            public <R> R get(Operation<Void, R> operation) {
+                try {
+                    return client.ask(operation, null);
+                } catch (CliException e) {
+                    throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
+                }
+            }
+        };
     }
 }

@@ -33,9 +33,7 @@ final class LegacyTexts {
         return vm.path("reason").asText().contains(" follows after ");
     }
 
-    static boolean replicationDisabled(Nodes.Copying host) {
-        return host.problem().contains("--copy-mibs");
-    }
+    
 
     /** An older agent responds to an unknown option only with its usage. */
     static boolean agentLacksOption(String stderr) {

@@ -255,6 +255,7 @@ public final class Main {
         all.put("drain", DrainCommand.class);
         all.put("rebalance", MaintenanceCommands.Rebalance.class);
         all.put("explain", MaintenanceCommands.Explain.class);
+        all.put("ui", UiCommand.class);
         all.put("events", EventsCommand.class);
         all.put("job", JobCommand.class);
         all.put("tier", TierCommand.class);

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 
 /** Reports the cluster's leader, size and replication progress. */
 public record ClusterStatus(Supplier<Member> node) {
-    static CompletionStage<Picture> shown(Member member, boolean cutOff) {
+    public static CompletionStage<Picture> shown(Member member, boolean cutOff) {
         return cutOff
                 ? CompletableFuture.completedStage(member.catalog().now())
                 : member.catalog().shown();

@@ -51,7 +51,6 @@ public record HostList(Supplier<Member> node) {
 
     private static Host host(Member member, Picture picture, HostView view, String role, boolean cutOff) {
         var entry = picture.hosts().get(view.id());
-        String drained = view.drained() ? "; drained" : "";
         return new Host(
                 view.id(),
                 view.name(),
@@ -63,12 +62,17 @@ public record HostList(Supplier<Member> node) {
                 view.freeMib(),
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
-                switch (view.state()) {
-                    case ALIVE ->
-                        cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
-                    case STOPPED -> "its node was stopped; its VMs keep running" + drained;
-                    case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
-                });
+                reason(member, picture, view, cutOff));
+    }
+
+    /** Returns why a host is not alive or accepts no VMs, or an empty text. */
+    public static String reason(Member member, Picture picture, HostView view, boolean cutOff) {
+        String drained = view.drained() ? "; drained" : "";
+        return switch (view.state()) {
+            case ALIVE -> cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
+            case STOPPED -> "its node was stopped; its VMs keep running" + drained;
+            case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
+        };
     }
 
     private static String remark(Picture picture, HostView view) {

@@ -15,6 +15,7 @@ import java.util.function.Function;
  * @param name the project's name, or null
  * @param container whether the services run as containers instead of VMs
  * @param reader returns the text of a file, whose path may be relative to {@code directory}
+ * @param uploaded whether the project is a copy on a node, so that it must not refer to files outside {@code directory}
  */
 public record ComposeOptions(
         List<Path> files,
@@ -24,4 +25,5 @@ public record ComposeOptions(
         List<String> profiles,
         String name,
         boolean container,
-        Function<Path, String> reader) {}
+        Function<Path, String> reader,
+        boolean uploaded) {}

@@ -23,6 +23,7 @@ final class LongForms {
     private static final int MAX_PORTS = 20_000;
 
     private final Path directory;
+    private final Path limit;
     private final String home;
     private int ports;
 
@@ -30,7 +31,9 @@ final class LongForms {
      * @param directory the base of relative paths
      * @param home the user's home directory, or null
      */
-    LongForms(Path directory, String home) {
+    /** @param limit the directory that all paths must lie in, or null */
+    LongForms(Path directory, String home, Path limit) {
+        this.limit = limit;
         this.directory = directory;
         this.home = home;
     }
@@ -123,10 +126,13 @@ final class LongForms {
     private Value absolute(Value path) {
         String text = path.string();
         try {
-            return path.newScalar(directory
+            Path file = directory
                     .resolve(home != null && text.matches("~(/.*)?") ? home + text.substring(1) : text)
-                    .normalize()
-                    .toString());
+                    .normalize();
+            if (limit != null && (!file.startsWith(limit) || text.startsWith("~"))) {
+                throw path.error(text + " is outside the project's directory: move it there, or use 'stardust deploy'");
+            }
+            return path.newScalar(file.toString());
         } catch (InvalidPathException e) {
             throw path.error("this is not a valid path");
         }

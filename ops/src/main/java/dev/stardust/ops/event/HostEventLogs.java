@@ -1,5 +1,8 @@
 package dev.stardust.ops.event;
 
+import dev.stardust.cluster.event.EventWatch;
+import dev.stardust.vm.catalog.HostEntry;
+import java.util.concurrent.ConcurrentHashMap;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventDesk.Page;
 import dev.stardust.ops.member.Member;
@@ -13,15 +16,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** Reads the event logs of the hosts. Streams at the same position share a read, so idle streams add no traffic. */
+/** Reads the event logs of the hosts. Streams at the same position share a read. A host without new events is not asked again until it reports one. */
 public final class HostEventLogs implements EventFollower.Logs {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final long SHARED_NS = TimeUnit.MILLISECONDS.toNanos(EventFollower.POLL_MS);
 
     private record Key(String host, long after) {}
 
+    /** The last page of a log, which is current until {@code changed} completes. */
+    private record Watched(long after, Page page, CompletableFuture<Boolean> changed) {}
+
     private final Supplier<Member> node;
     private final Map<Key, CompletableFuture<Page>> recent = new HashMap<>();
+    private final Map<String, Watched> watched = new ConcurrentHashMap<>();
     private long clearedNs = System.nanoTime();
 
     public HostEventLogs(Supplier<Member> node) {
@@ -52,11 +59,49 @@ public final class HostEventLogs implements EventFollower.Logs {
         if (after == EventFollower.NEWEST) {
             return fetch(host, after, "");
         }
+        Watched known = watched.get(host);
+        if (known != null && known.after() == after && isLiving(host)) {
+            if (!known.changed().isDone()) {
+                return CompletableFuture.completedFuture(known.page());
+            }
+            if (!known.changed().join()) {
+                watch(host, after, known.page());
+                return CompletableFuture.completedFuture(known.page());
+            }
+            watched.remove(host);
+            recent.remove(new Key(host, after));
+        }
         // A shared page that is empty may predate the event that the caller has seen, and would look like a lost event.
         return recent.computeIfAbsent(new Key(host, after), key -> fetch(host, after, ""))
                 .thenCompose(page -> page != null && page.events().isEmpty()
                         ? fetch(host, after, "")
-                        : CompletableFuture.completedFuture(page));
+                        : CompletableFuture.completedFuture(page))
+                .thenApply(page -> {
+                    if (page != null && page.upTo() <= after + 1) {
+                        watch(host, after, page);
+                    }
+                    return page;
+                });
+    }
+
+    private boolean isLiving(String host) {
+        return node.get().catalog().now().living().contains(host);
+    }
+
+    private void watch(String host, long after, Page page) {
+        Member member = node.get();
+        if (member.catalog().now().find(Kind.HOSTS, host).filter(entry -> entry.level() >= HostEntry.DASHBOARD_LEVEL).isPresent()) {
+            CompletableFuture<Boolean> changed = member.hosts()
+                    .<EventWatch.Await, EventWatch.Latest>ask(
+                            host,
+                            EventWatch.NAME,
+                            EventWatch.MAX_WAIT.plus(TIMEOUT),
+                            "waiting for events",
+                            replyTo -> new EventWatch.Await(page.upTo(), replyTo))
+                    .handle((latest, failure) -> failure != null || latest.number() != page.upTo())
+                    .toCompletableFuture();
+            watched.put(host, new Watched(after, page, changed));
+        }
     }
 
     /** Sends an {@link EventDesk.Read}. The result is null if the host does not respond. */

@@ -45,6 +45,7 @@ public final class MemoryRuntime {
 
     private final Member member;
     private final MemoryMeter meter;
+    private final LoadRecorder recorder;
     private final VmRuntime vms;
     private volatile ActorRef<HostActor.Command> hostActor;
     private volatile PressureMonitor pressure;
@@ -54,10 +55,12 @@ public final class MemoryRuntime {
         this.member = member;
         this.vms = vms;
         meter = new MemoryMeter(vms.workers());
+        recorder = new LoadRecorder(member, vms.workers(), meter);
     }
 
     void spawn(ActorContext<?> context, ActorRef<HostActor.Command> host) {
         hostActor = host;
+        context.spawn(recorder.behavior(), LoadRecorder.NAME);
         context.spawn(
                 Behaviors.<Query>receiveMessage(query -> {
                     var unused = member.withFiles(() -> page(query.after())).thenAccept(query.replyTo()::tell);
@@ -80,6 +83,7 @@ public final class MemoryRuntime {
                     new HostCaches(member, vms));
             pressure = components.add(
                     new PressureMonitor(host, meter, vms.drivers().admission()));
+            components.add(recorder).start();
             components.add(new CpuPublisher(member.identity().hostId(), member.catalog(), vms.workers()));
         }
         Lane lane = Background.shared().lane("ksm");

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.chunk.ring.ChunkShards;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.migration.actor.Migrations;
@@ -66,6 +67,7 @@ final class NodeGuardian {
                             vm -> member.withFiles(() -> disks.atCurrentSize(vm))),
                     Scheduler.NAME);
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
+            context.spawn(EventWatch.create(member.keepers().events()), EventWatch.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
             context.spawn(TierQueries.create(member), TierQueries.NAME);

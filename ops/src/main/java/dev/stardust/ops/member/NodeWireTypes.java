@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.protocol.WireTypes;
@@ -93,6 +94,10 @@ final class NodeWireTypes {
                 .register("checks.response", 1, StoreChecks.Response.class)
                 .register("memory.query", 1, MemoryRuntime.Query.class)
                 .register("memory.page", 1, MemoryRuntime.Page.class)
+                .register("history.query", 1, LoadRecorder.Query.class)
+                .register("history.points", 1, LoadRecorder.Points.class)
+                .register("events.watch", 1, EventWatch.Await.class)
+                .register("events.latest", 1, EventWatch.Latest.class)
                 .register("events.read", 1, EventDesk.Read.class)
                 .register("events.page", 1, EventDesk.Page.class)
                 .register("usage.measure", 1, HostUsage.Measure.class)

@@ -1,5 +1,10 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.deployment.ProjectConverter;
+import dev.stardust.ops.overview.ProblemService;
+import dev.stardust.ops.overview.OverviewService;
+import dev.stardust.ops.overview.HistoryService;
+import dev.stardust.ops.vm.MoveViews;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.Routes;
@@ -158,6 +163,15 @@ public final class MemberRoutes {
         new UpkeepRoutes(new Rebalancer(node, vms, migrations), new StorageService(node, jobs), clusterSettings)
                 .addTo(routes);
         new TierRoutes(new TierService(node)).addTo(routes);
+        MoveViews moves = new MoveViews(node);
+        HistoryService history = new HistoryService(node);
+        new DashboardRoutes(
+                        new OverviewService(node, vms, moves, history),
+                        new ProblemService(node, DashboardRoutes.requestsOf(routes)),
+                        moves,
+                        history,
+                        new ProjectConverter(settings, node))
+                .addTo(routes);
         new EventRoutes(new EventService(node, new HostEventLogs(node))).addTo(routes);
 
         routes.dryRun(Deployments.DEPLOY, Deployments.PLAN)

@@ -126,6 +126,10 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
     }
 
     private Migration describe(MigrationProgress progress) {
+        return describe(attempt.name(), toName, progress);
+    }
+
+    static Migration describe(String name, String toName, MigrationProgress progress) {
         List<Round> rounds = new ArrayList<>();
         List<RoundStats> all = new ArrayList<>(progress.rounds());
         Optional.ofNullable(progress.postCopy()).ifPresent(all::add);
@@ -144,7 +148,7 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
                     r.micros() / 1000));
         }
         return new Migration(
-                attempt.name(),
+                name,
                 toName,
                 progress.phase(),
                 progress.totalMs(),

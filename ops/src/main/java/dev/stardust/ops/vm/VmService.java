@@ -1,5 +1,6 @@
 package dev.stardust.ops.vm;
 
+import java.util.Collection;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.member.Member;
@@ -40,19 +41,25 @@ public record VmService(Supplier<Member> node) {
     }
 
     public CompletionStage<Vm[]> list() {
+        return node.get().catalog().shown().thenCompose(picture -> list(picture, picture.vms().keySet()));
+    }
+
+    /** Describes existing VMs. Only their hosts are asked. */
+    public CompletionStage<Vm[]> list(Picture picture, Collection<String> vms) {
         Member member = node.get();
-        return member.catalog().shown().thenCompose(picture -> {
-            Map<String, CompletableFuture<Map<String, VmView>>> asked = new HashMap<>();
-            picture.living()
-                    .forEach(host -> asked.put(host, queryHost(member, host).toCompletableFuture()));
-            return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
-                    .thenApply(done -> picture.vms().keySet().stream()
-                            .map(vm -> {
-                                var told = asked.get(VmViews.hostOf(picture, vm));
-                                return VmViews.describe(member, picture, vm, told == null ? null : told.join());
-                            })
-                            .toArray(Vm[]::new));
-        });
+        Map<String, CompletableFuture<Map<String, VmView>>> asked = new HashMap<>();
+        vms.stream()
+                .map(vm -> VmViews.hostOf(picture, vm))
+                .distinct()
+                .filter(picture.living()::contains)
+                .forEach(host -> asked.put(host, queryHost(member, host).toCompletableFuture()));
+        return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
+                .thenApply(done -> vms.stream()
+                        .map(vm -> {
+                            var told = asked.get(VmViews.hostOf(picture, vm));
+                            return VmViews.describe(member, picture, vm, told == null ? null : told.join());
+                        })
+                        .toArray(Vm[]::new));
     }
 
     public CompletionStage<Details> get(String vm) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.status.ClusterChecks;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.ops.launch.ProductVersion;
@@ -19,12 +20,12 @@ class ClusterChecksTest {
     }
 
     private static List<String> host(String version, long skewMs) {
-        return problems(ClusterChecks.ofHost(
+        return problems(RemoteHostChecks.ofHost(
                 () -> new Checks.HostReport(version, System.currentTimeMillis() + skewMs, List.of())));
     }
 
     private static List<String> failingHost(int code) {
-        return problems(ClusterChecks.ofHost(() -> {
+        return problems(RemoteHostChecks.ofHost(() -> {
             throw new CliException(code, "failed");
         }));
     }

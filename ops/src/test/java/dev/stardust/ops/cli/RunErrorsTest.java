@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.compose.EncodedText;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -27,11 +29,11 @@ class RunErrorsTest {
             text.getBytes(StandardCharsets.UTF_16LE),
             text.getBytes(StandardCharsets.UTF_16)
         }) {
-            assertEquals(text, TextFiles.decode(Path.of("f"), saved));
+            assertEquals(text, EncodedText.decode(Path.of("f"), saved));
         }
-        assertEquals("", TextFiles.decode(Path.of("f"), new byte[0]));
-        CliException latin = assertThrows(
-                CliException.class, () -> TextFiles.decode(Path.of("f"), text.getBytes(StandardCharsets.ISO_8859_1)));
+        assertEquals("", EncodedText.decode(Path.of("f"), new byte[0]));
+        ClusterException latin = assertThrows(
+                ClusterException.class, () -> EncodedText.decode(Path.of("f"), text.getBytes(StandardCharsets.ISO_8859_1)));
         assertTrue(latin.getMessage().contains("save it as UTF-8"), latin.getMessage());
     }
 }

@@ -36,9 +36,7 @@ final class GeneratedProject {
                     try {
                         return Files.readString(directory.resolve(file));
                     } catch (IOException e) {
-                        throw new UncheckedIOException(e);
-                    }
-                });
+                        throw new UncheckedIOException(e); } }, false);
     }
 
     void write(Path directory) throws IOException {

@@ -15,8 +15,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** Measures the CPU load of a Linux host between two calls. Not thread-safe. */
-final class CpuMeter {
+/** Measures the CPU load of a Linux host between two calls. Not thread-safe. Internal: not part of the supported API. */
+public final class CpuMeter {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     /** A machine that does not answer keeps its last load for this long. */
@@ -42,7 +42,7 @@ final class CpuMeter {
     private long atMs = nowMs();
     private long idleMs = -1;
 
-    CpuMeter(Workers workers) {
+    public CpuMeter(Workers workers) {
         this.workers = workers;
     }
 
@@ -51,7 +51,7 @@ final class CpuMeter {
     }
 
     /** Blocks. The first call only reads the counters, and returns empty. Machines of other names are ignored. */
-    Optional<CpuReport.Sample> measure(Predicate<String> vms) throws IOException {
+    public Optional<CpuReport.Sample> measure(Predicate<String> vms) throws IOException {
         long nowMs = nowMs();
         long idleNowMs = IdleTime.totalMs();
         Map<String, CompletableFuture<Optional<Reading>>> asked = new HashMap<>();

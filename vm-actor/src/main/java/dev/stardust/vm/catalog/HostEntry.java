@@ -92,8 +92,11 @@ public record HostEntry(
     /** Adds named tokens, host keys, and the rotation of the root token and the CA. */
     public static final int TEAM_LEVEL = 15;
 
+    /** Adds the history of each host's load, and waiting for its next event. */
+    public static final int DASHBOARD_LEVEL = 16;
+
     /** The feature level of this version. */
-    public static final int LEVEL = TEAM_LEVEL;
+    public static final int LEVEL = DASHBOARD_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

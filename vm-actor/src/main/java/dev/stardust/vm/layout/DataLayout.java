@@ -82,6 +82,11 @@ public final class DataLayout {
         return data.resolve("events.log");
     }
 
+    /** The load of this host and its VMs in the last day. */
+    public static Path history(Path data) {
+        return data.resolve("history.json");
+    }
+
     /** Private certificate authorities of image registries, by host name. */
     public static Path certificates(Path data) {
         return data.resolve("certs.d");

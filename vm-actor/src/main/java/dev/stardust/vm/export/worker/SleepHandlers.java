@@ -1,5 +1,6 @@
 package dev.stardust.vm.export.worker;
 
+import dev.stardust.vm.container.worker.ContainerMachine;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.hypervisor.libc.Libc;
@@ -50,7 +51,7 @@ final class SleepHandlers {
                         MoveHandlers.op(
                                 (vm, args) -> vm.machineAs(QemuMachine.class).publishPorts(true)),
                 SleepOps.ACTIVITY,
-                        (args, vm, events) -> args.path(SleepOps.ONLY_CPU).asBoolean()
+                        (args, vm, events) -> args.path(SleepOps.ONLY_CPU).asBoolean() && !(vm.machine() instanceof ContainerMachine)
                                 ? CompletableFuture.completedStage(vm)
                                         .thenApply(machine -> activity(machine, List.of()))
                                 : vm.machine().devices().thenApply(devices -> activity(vm, devices)));
@@ -149,6 +150,11 @@ final class SleepHandlers {
     }
 
     private static JsonNode activity(HostedMachine vm, List<DeviceReport> devices) {
+        if (vm.machine() instanceof ContainerMachine) {
+            return WorkerCodec.emptyBody().put(SleepOps.BUSY_MS, devices.stream()
+                    .mapToLong(device -> device.metrics().gauges().getOrDefault(SleepOps.BUSY_MS, 0L))
+                    .sum());
+        }
         ProcessorTime cpu = vm.machine() instanceof QemuMachine qemu
                 ? ProcessorTime.ofProcess(qemu.processId())
                 : ProcessorTime.ofOwnThreads(vm.machineAs(KvmMachine.class).vcpuThreads());

@@ -1,4 +1,4 @@
-package dev.stardust.ops.cli;
+package dev.stardust.ops.status;
 
 import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.resource.Checks;
@@ -9,53 +9,16 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
 
-/** The checks of {@code stardust doctor} that compare hosts or read the cluster's status. */
-final class ClusterChecks {
-    private static final long MAX_SKEW_MS = 2_000;
-    private static final String UPGRADE =
-            "stardust down && stardust up  # after installing the same version everywhere";
-
+/** The checks of {@code stardust doctor} and the dashboard that read the cluster's status. */
+public final class ClusterChecks {
     private ClusterChecks() {}
 
-    /** Returns a node's own findings, and compares its clock and version with this command's. */
-    static List<Finding> ofHost(Supplier<Checks.HostReport> request) {
-        long sentMs = System.currentTimeMillis();
-        Checks.HostReport report;
-        try {
-            report = request.get();
-        } catch (CliException e) {
-            return List.of(
-                    e.exitCode() == CliException.NOT_FOUND
-                            ? Finding.warning(
-                                    "versions", "the node runs an older version, which cannot check its host", UPGRADE)
-                            : Finding.error(
-                                    "ports",
-                                    "cannot check the host from this machine: " + e.getMessage(),
-                                    "stardust doctor  # on that host"));
-        }
-        // The node read its clock at some time between the request and the response.
-        long aheadMs = report.timeMs() - System.currentTimeMillis();
-        long skewMs = Math.max(aheadMs, sentMs - report.timeMs());
-        List<Finding> findings = new ArrayList<>(report.findings());
-        findings.add(
-                skewMs <= MAX_SKEW_MS
-                        ? Finding.ok("clock", "agrees with this machine's clock")
-                        : Finding.warning(
-                                "clock",
-                                "the clock is " + skewMs / 1000 + " s " + (aheadMs > 0 ? "ahead of" : "behind")
-                                        + " this machine's clock",
-                                "sudo timedatectl set-ntp true  # on both machines"));
-        findings.add(
-                report.version().equals(ProductVersion.text())
-                        ? Finding.ok("versions", report.version())
-                        : Finding.warning(
-                                "versions",
-                                "the node runs " + report.version() + ", but this command is " + ProductVersion.text(),
-                                UPGRADE));
-        return findings;
+    /** Whether a host's settings disable replication. An older node reports that only as text. */
+    public static boolean replicationDisabled(Nodes.Copying host) {
+        return host.disabled() == null ? host.problem().contains("--copy-mibs") : host.disabled();
     }
 
-    static Finding absent(Nodes.Host host) {
+    public static Finding absent(Nodes.Host host) {
         return Set.of("stopped", "dead").contains(host.state())
                 ? Finding.error(
                         "node",
@@ -67,14 +30,14 @@ final class ClusterChecks {
                         "stardust node rm " + host.id() + "  # if it stays " + host.state());
     }
 
-    static Finding noMajority() {
+    public static Finding noMajority() {
         return Finding.error(
                 "quorum",
                 "no majority of the voters is reachable",
                 "stardust up  # on each stopped host; if they are permanently lost: stardust cluster recover");
     }
 
-    static List<Finding> ofCluster(Nodes.Cluster cluster) {
+    public static List<Finding> ofCluster(Nodes.Cluster cluster) {
         List<Finding> findings = new ArrayList<>();
         findings.add(
                 cluster.leader().equals(Nodes.NO_LEADER)
@@ -117,7 +80,7 @@ final class ClusterChecks {
                 return Finding.warning(
                         "copies",
                         single + "; replication from " + host.host() + " is stalled: " + host.problem(),
-                        ((host.disabled() == null ? LegacyTexts.replicationDisabled(host) : host.disabled())
+                        (replicationDisabled(host)
                                         ? "stardust up --copy-mibs 64"
                                         : "stardust down && stardust up")
                                 + "  # on " + host.host());

@@ -1,5 +1,6 @@
-package dev.stardust.ops.cli;
+package dev.stardust.ops.status;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Deployments;
@@ -19,10 +20,10 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The checks of {@code stardust doctor} that repeat the problems which other status commands show. They make the same
+ * The checks of {@code stardust doctor} and the dashboard that repeat the problems which other status commands show. They make the same
  * requests as those commands, and report warnings, because the cluster itself works.
  */
-final class StatusChecks {
+public final class StatusChecks {
     /** A cluster may have thousands of VMs with the same problem. */
     private static final int LISTED = 10;
 
@@ -32,8 +33,19 @@ final class StatusChecks {
     private record Problem(String message, String fix) {}
 
     /** Sends a request without a body. */
-    interface Api {
+    public interface Api {
+        /** Fails with a {@link ClusterException}. */
         <R> R get(Operation<Void, R> operation);
+
+        /** Whether the caller may send this request. The other checks are left out. */
+        default boolean allows(Operation<Void, ?> operation) {
+            return true;
+        }
+
+        /** Whether the caller may see the VM, deployment or volume of this name. */
+        default boolean shows(String name) {
+            return true;
+        }
     }
 
     private final Api api;
@@ -43,23 +55,14 @@ final class StatusChecks {
         this.api = api;
     }
 
-    static Api of(ApiClient client) {
-        return new Api() {
-            @Override
-            public <R> R get(Operation<Void, R> operation) {
-                return client.ask(operation, null);
-            }
-        };
-    }
-
     /** @param up the {@code stardust up} command for this host */
-    static List<Finding> all(Api api, String up) {
+    public static List<Finding> all(Api api, String up) {
         StatusChecks checks = new StatusChecks(api);
         checks.check("hosts", "node ls", Nodes.HOSTS, StatusChecks::hosts);
         checks.check("kernel", "kernel ls", Images.KERNELS, kernels -> kernel(kernels, up));
-        checks.check("vms", "ps -a", Vms.LIST, vms -> Stream.of(vms).flatMap(StatusChecks::vm));
-        checks.check("deployments", "deployment ls", Deployments.LIST, StatusChecks::deployments);
-        checks.check("volumes", "volume ls", Volumes.LIST, StatusChecks::volumes);
+        checks.check("vms", "ps -a", Vms.LIST, vms -> Stream.of(vms).filter(vm -> api.shows(vm.name())).flatMap(StatusChecks::vm));
+        checks.check("deployments", "deployment ls", Deployments.LIST, checks::deployments);
+        checks.check("volumes", "volume ls", Volumes.LIST, checks::volumes);
         checks.check("tiers", "tier status", Tiers.STATUS, StatusChecks::tiers);
         checks.check("buckets", "cluster buckets ls", Buckets.LIST, StatusChecks::buckets);
         checks.check("encryption", "cluster encrypt --status", Encryption.STATUS, StatusChecks::encryption);
@@ -70,10 +73,13 @@ final class StatusChecks {
 
     private <R> void check(
             String name, String command, Operation<Void, R> operation, Function<R, Stream<Problem>> inspect) {
+        if (!api.allows(operation)) {
+            return;
+        }
         List<Problem> problems;
         try {
             problems = inspect.apply(api.get(operation)).toList();
-        } catch (CliException e) {
+        } catch (ClusterException e) {
             problems = List.of(new Problem("not checked: " + e.getMessage(), "stardust " + command));
         }
         if (problems.isEmpty()) {
@@ -131,17 +137,17 @@ final class StatusChecks {
                 : Stream.empty();
     }
 
-    private static Stream<Problem> deployments(Deployments.Summary[] deployments) {
+    private Stream<Problem> deployments(Deployments.Summary[] deployments) {
         return Stream.of(deployments)
-                .filter(deployment -> "halted".equals(deployment.status()))
+                .filter(deployment -> "halted".equals(deployment.status()) && api.shows(deployment.name()))
                 .map(deployment -> new Problem(
                         "the update of " + deployment.name() + " has halted",
                         "stardust deployment inspect " + deployment.name()));
     }
 
-    private static Stream<Problem> volumes(Volumes.Volume[] volumes) {
+    private Stream<Problem> volumes(Volumes.Volume[] volumes) {
         return Stream.of(volumes)
-                .filter(volume -> volume.copies() != null
+                .filter(volume -> api.shows(volume.name()) && volume.copies() != null
                         && Set.of("unavailable", "degraded")
                                 .contains(volume.copies().state()))
                 .map(volume -> new Problem(

@@ -1,5 +1,7 @@
-package dev.stardust.ops.cli;
+package dev.stardust.ops.status;
 
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -35,7 +37,7 @@ class StatusChecksTest {
             public <R> R get(Operation<Void, R> operation) {
                 String json = responses.get(operation.path());
                 if (json == null) {
-                    throw new CliException(CliException.TIMEOUT, "no response for " + operation.path());
+                    throw new ClusterException(ErrorCode.TIMEOUT, "no response for " + operation.path());
                 }
                 try {
                     return new ObjectMapper().readValue(json.replace('\'', '"'), operation.answer());

@@ -1,0 +1,39 @@
+package dev.stardust.cluster.event;
+
+import dev.stardust.cluster.background.Background;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import java.time.Duration;
+
+/**
+ * The actor, at {@code /user/event-watch}, that lets other hosts wait for this host's next event instead of polling.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class EventWatch {
+    public static final String NAME = "event-watch";
+
+    /** The time after which a request gets its response anyway, which shows that this host is alive. */
+    public static final Duration MAX_WAIT = Duration.ofSeconds(4);
+
+    private EventWatch() {}
+
+    /** Waits until the newest event is not the one of that number. */
+    public record Await(long number, ActorRef<Latest> replyTo) implements ClusterMessage {}
+
+    /** The number of the newest event. */
+    public record Latest(long number) implements ClusterMessage {}
+
+    public static Behavior<Await> create(EventLog log) {
+        return Behaviors.receiveMessage(await -> {
+            // Unlike a copy, anyOf leaves nothing behind in a future that never completes.
+            var unused = CompletableFuture.anyOf(
+                            log.changeFrom(await.number()), Background.shared().delay(NAME, MAX_WAIT.toMillis()))
+                    .thenRun(() -> await.replyTo().tell(new Latest(log.last())));
+            return Behaviors.same();
+        });
+    }
+}

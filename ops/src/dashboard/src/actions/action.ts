@@ -1,0 +1,89 @@
+// Everything that changes the cluster is an Action, so that each change shows its command and its outcome.
+import { signal } from "@preact/signals";
+import { messageOf, type Schemas } from "../api/client";
+import { activity } from "../state/cluster";
+
+export type Values = Record<string, string>;
+
+export type Field = {
+  name: string;
+  label: string;
+  kind?: "text" | "lines" | "number" | "check";
+  /** The label for each value of a list to choose from. */
+  choices?: [value: string, label: string][];
+  initial?: string;
+  hint?: string;
+  required?: boolean;
+};
+
+export type Action = {
+  /** The text of its button. */
+  label: string;
+  title: string;
+  command: (values: Values) => string;
+  /** Returns a note about the result, if there is one. */
+  run: (values: Values, progress: (text: string) => void) => Promise<string | undefined>;
+  fields?: Field[];
+  /** What is lost or interrupted. The user must confirm such an action. */
+  warning?: string;
+  /** Whether the user must read the result, so that it stays until it is dismissed. */
+  reports?: boolean;
+};
+
+export type Task = { title: string; command: string; state: "running" | "done" | "failed"; text?: string; id: number };
+
+const DONE_LIFE_MS = 8_000;
+
+/** The action whose dialog is open. */
+export const asked = signal<Action | undefined>(undefined);
+export const tasks = signal<Task[]>([]);
+let lastId = 0;
+
+/** Wraps a request whose response needs no note. */
+export async function silently(request: Promise<unknown>): Promise<undefined> {
+  await request;
+  return undefined;
+}
+
+export function percentOf(job: Schemas["ApiJobState"]): string {
+  return job.total ? `${Math.floor((100 * (job.done ?? 0)) / job.total)}%` : "";
+}
+
+export function initialValues(action: Action): Values {
+  return Object.fromEntries(
+    (action.fields ?? []).map((field) => [field.name, field.initial ?? field.choices?.[0]?.[0] ?? ""]),
+  );
+}
+
+export function start(action: Action): void {
+  if (action.fields || action.warning) {
+    asked.value = action;
+  } else {
+    void perform(action, {});
+  }
+}
+
+export function dismiss(id: number): void {
+  tasks.value = tasks.value.filter((task) => task.id !== id);
+}
+
+/** Runs an action without asking. Returns the id of its task, and the message if it has failed. */
+export async function perform(action: Action, values: Values): Promise<{ id: number; error?: string }> {
+  const id = ++lastId;
+  const update = (change: Partial<Task>) => {
+    tasks.value = tasks.value.map((task) => (task.id === id ? { ...task, ...change } : task));
+  };
+  tasks.value = [...tasks.value, { id, title: action.title, command: action.command(values), state: "running" }];
+  try {
+    update({ state: "done", text: await action.run(values, (text) => update({ text })) });
+    if (!action.reports) {
+      setTimeout(() => dismiss(id), DONE_LIFE_MS);
+    }
+    return { id };
+  } catch (error) {
+    update({ state: "failed", text: messageOf(error) });
+    return { id, error: messageOf(error) };
+  } finally {
+    activity.value++;
+  }
+}

@@ -1,0 +1,110 @@
+// The actions on deployments.
+import { signal } from "@preact/signals";
+import { finished, post, remove, type Schemas } from "../api/client";
+import { go, href } from "../state/router";
+import { cli } from "../ui/format";
+import type { Action } from "./action";
+
+export type Plan = Schemas["DeploymentsPlan"];
+
+/** The latest progress of each change that this page has started, by deployment. */
+export const rollouts = signal<Record<string, Plan | undefined>>({});
+
+function following(
+  deployment: string,
+  request: (values: Record<string, string>) => Promise<Schemas["ApiJobState"]>,
+): Action["run"] {
+  return async (values, progress) => {
+    try {
+      const result = await finished<Plan>(request(values), (_, partial) => {
+        rollouts.value = { ...rollouts.value, [deployment]: partial };
+        progress(partial?.news?.at(-1) ?? (partial?.total ? `${partial.done ?? 0} of ${partial.total} VMs` : ""));
+      });
+      return result.news?.at(-1);
+    } finally {
+      rollouts.value = { ...rollouts.value, [deployment]: undefined };
+    }
+  };
+}
+
+/** Applies exactly the plan that the user has seen. */
+export function apply(plan: Plan, command: string): Action {
+  const name = plan.deployment ?? "";
+  const interrupted = (plan.changes ?? []).filter((change) => change.change === "restart" || change.change === "stop");
+  const erased = (plan.changes ?? []).filter((change) => change.freshDisk).map((change) => change.vm);
+  const loss = erased.length > 0 ? ` The data on the disks of ${erased.join(", ")} is deleted.` : "";
+  const names =
+    interrupted.length > 8 ? `${interrupted.length} VMs` : interrupted.map((change) => change.vm).join(", ");
+  const run = following(name, () => post("/plans/{plan}", { plan: plan.id ?? "" }));
+  return {
+    label: "Deploy",
+    title: `Deploy ${name}`,
+    warning: interrupted.length > 0 ? `This restarts or stops ${names}.${loss}` : undefined,
+    command: () => command,
+    run: (values, progress) => {
+      go(href("deployments", name));
+      rollouts.value = { ...rollouts.value, [name]: plan };
+      return run(values, progress);
+    },
+  };
+}
+
+export function rollBack(deployment: string, revision?: number): Action {
+  return {
+    label: "Roll back",
+    title: `Roll ${deployment} back${revision ? ` to revision ${revision}` : ""}`,
+    warning:
+      "The VMs that differ from that revision restart, and those that it lacks stop. Disks and volumes keep their data.",
+    command: () => cli("deployment", "rollback", deployment, revision?.toString()),
+    run: following(deployment, () => post("/deployments/{deployment}/rollback", { deployment }, { revision })),
+  };
+}
+
+function simple(label: string, verb: "promote" | "start" | "stop", deployment: string, warning?: string): Action {
+  return {
+    label,
+    title: `${label} ${deployment}`,
+    warning,
+    command: () => cli("deployment", verb, deployment),
+    run: following(deployment, () => post(`/deployments/{deployment}/${verb}`, { deployment })),
+  };
+}
+
+export function actionsOf(summary: Schemas["DeploymentsSummary"]): (Action | false)[] {
+  const deployment = summary.name ?? "";
+  return [
+    summary.status === "held" && simple("Promote", "promote", deployment),
+    (summary.status === "held" || summary.status === "halted") && rollBack(deployment),
+    {
+      label: "Scale",
+      title: `Scale ${deployment}`,
+      fields: [
+        {
+          name: "entry",
+          label: "Entry of the file",
+          hint: "Its name, without the number of a replica.",
+          required: true,
+        },
+        { name: "count", label: "Replicas", kind: "number", hint: "Surplus VMs are stopped.", required: true },
+      ],
+      command: ({ entry, count }) => cli("deployment", "scale", deployment, `${entry || "ENTRY"}=${count || "N"}`),
+      run: following(deployment, ({ entry = "", count }) =>
+        post("/deployments/{deployment}/scale", { deployment }, { counts: { [entry]: Number(count) } }),
+      ),
+    },
+    summary.running < summary.vms && simple("Start", "start", deployment),
+    summary.running > 0 &&
+      simple("Stop", "stop", deployment, "All its VMs shut down, dependents first. Their disks are kept."),
+    {
+      label: "Remove",
+      title: `Remove ${deployment}`,
+      warning: "Its VMs, their disks and its history are deleted. Its volumes are kept. This cannot be undone.",
+      command: () => cli("deployment", "rm", "--force", deployment),
+      run: async () => {
+        await finished(remove("/deployments/{deployment}", { deployment, force: true }));
+        go(href("deployments"));
+        return undefined;
+      },
+    },
+  ];
+}

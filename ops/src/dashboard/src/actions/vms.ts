@@ -1,0 +1,194 @@
+// The actions on VMs and their snapshots.
+import { ApiError, finished, get, post, remove, type Schemas, sleep } from "../api/client";
+import { hosts, type Vm } from "../state/cluster";
+import { go, href } from "../state/router";
+import { user } from "../state/user";
+import { cli, mib, option } from "../ui/format";
+import { type Action, silently } from "./action";
+
+/** The time that a guest gets to flush its disks, as with 'stardust stop'. */
+const GRACE_S = 10;
+
+export function migrateTo(vm: string, to: string): Action {
+  return {
+    label: "Migrate",
+    title: `Migrate ${vm}${to && ` to ${to}`}`,
+    command: (values) => cli("migrate", vm, option("--to", values.to ?? to), !!values.restart && "--restart"),
+    run: async (values) => {
+      const request = { to: (values.to ?? to) || undefined, restart: values.restart ? true : undefined };
+      const result = await finished<Schemas["VmsMigration"]>(post("/vms/{vm}/migrate", { vm }, request));
+      return `${vm} is now on ${result.to}.`;
+    },
+  };
+}
+
+export function targetsOf(from: string | undefined): [string, string][] {
+  const others = (hosts.value ?? []).filter((host) => host.name !== from && host.state === "alive");
+  return [
+    ["", "Let the scheduler choose"],
+    ...others.map((host): [string, string] => [
+      host.name,
+      `${host.name}, ${host.drained ? "drained" : `${mib(Math.max(0, host.memoryMib - host.reservedMib))} free`}`,
+    ]),
+  ];
+}
+
+export function migrate(vm: Vm): Action {
+  return {
+    ...migrateTo(vm.name, ""),
+    fields: [
+      { name: "to", label: "Target host", choices: targetsOf(vm.host) },
+      { name: "restart", label: "Restart it on the target instead of migrating it live", kind: "check" },
+    ],
+  };
+}
+
+export function cancelMigration(vm: string): Action {
+  return {
+    label: "Cancel migration",
+    title: `Cancel the migration of ${vm}`,
+    command: () => cli("migrate", vm, "--cancel"),
+    run: () => silently(remove("/vms/{vm}/migrate", { vm })),
+  };
+}
+
+function simple(label: string, verb: "start" | "pause" | "unpause" | "sleep" | "wake", vm: string): Action {
+  return {
+    label,
+    title: `${label} ${vm}`,
+    command: () => cli(verb, vm),
+    run: () => silently(post(`/vms/{vm}/${verb}`, { vm })),
+  };
+}
+
+/** Shuts the guest down if it has an agent, and then stops the VM. */
+async function shutDown(vm: string): Promise<undefined> {
+  const details = await get("/vms/{vm}", { vm });
+  const suspended = details.state === "paused" || details.state === "sleeping";
+  const time = details.stopTimeoutS ?? GRACE_S;
+  if ((details.ready || suspended) && time > 0) {
+    const exists = async () => (await get("/overview", { vm: [vm] })).vms[0];
+    try {
+      await post("/vms/{vm}/shut-down", { vm, time });
+      const end = performance.now() + (time + GRACE_S) * 1_000;
+      while (performance.now() < end && ["running", "stopping", "outgoing"].includes((await exists())?.state ?? "")) {
+        await sleep(300);
+      }
+    } catch (error) {
+      // A guest that could not resume may have unwritten data in its memory. Otherwise only its agent is missing.
+      if (suspended && !(error instanceof ApiError && error.status === 412)) {
+        throw error;
+      }
+    }
+    if (!(await exists())) {
+      return undefined;
+    }
+  }
+  return silently(post("/vms/{vm}/stop", { vm }));
+}
+
+export function createSnapshot(vm: string): Action {
+  return {
+    label: "Snapshot",
+    title: `Create a snapshot of ${vm}`,
+    fields: [
+      { name: "name", label: "Name", hint: "By default, the VM's name and a number." },
+      { name: "message", label: "Description" },
+    ],
+    command: ({ name, message }) => cli("snapshot", "create", vm, option("--name", name), option("--message", message)),
+    run: async ({ name, message }) => {
+      const request = { name: name || undefined, message: message || undefined };
+      return `Created ${(await finished<Schemas["SnapshotsSnapshot"]>(post("/vms/{vm}/snapshots", { vm }, request))).name}.`;
+    },
+  };
+}
+
+export function clone(of: string): Action {
+  return {
+    label: "Clone",
+    title: `Clone ${of}`,
+    fields: [{ name: "name", label: "Name of the new VM", initial: `${of}-copy`, required: true }],
+    command: ({ name }) => cli("clone", of, option("--name", name)),
+    run: ({ name = "" }) => silently(finished(post("/clones", {}, { of, names: [name] }))),
+  };
+}
+
+export function restore(vm: string, snapshot: string): Action {
+  return {
+    label: "Restore",
+    title: `Restore ${vm} to ${snapshot}`,
+    warning: `${vm} returns to the state in the snapshot, and its connections break. Its present state is saved as another snapshot first.`,
+    command: () => cli("snapshot", "restore", vm, snapshot),
+    run: async () => {
+      const { kept } = await finished<Schemas["SnapshotsRestored"]>(post("/vms/{vm}/restore", { vm }, { snapshot }));
+      return kept && `The previous state is in ${kept}.`;
+    },
+  };
+}
+
+export function removeSnapshot(snapshot: string): Action {
+  return {
+    label: "Remove",
+    title: `Remove snapshot ${snapshot}`,
+    warning: "This cannot be undone.",
+    command: () => cli("snapshot", "rm", snapshot),
+    run: () => silently(remove("/snapshots/{snapshot}", { snapshot })),
+  };
+}
+
+/** Returns the actions that suit a VM's state. */
+export function actionsOf(vm: Vm, isMoving: boolean): (Action | false)[] {
+  const { name, state } = vm;
+  const rests = ["stopped", "ended", "failed"].includes(state);
+  const reachable = state !== "lost" && state !== "unknown";
+  return [
+    rests && simple("Start", "start", name),
+    state === "paused" && simple("Unpause", "unpause", name),
+    state === "sleeping" && simple("Wake", "wake", name),
+    isMoving ? cancelMigration(name) : reachable && (hosts.value?.length ?? 0) > 1 && migrate(vm),
+    reachable && createSnapshot(name),
+    reachable && clone(name),
+    state === "running" && simple("Pause", "pause", name),
+    state === "running" && simple("Sleep", "sleep", name),
+    reachable &&
+      !rests && {
+        label: "Stop",
+        title: `Stop ${name}`,
+        warning: "The guest shuts down, and its memory is lost. Its disks are kept.",
+        command: () => cli("stop", name),
+        run: () => shutDown(name),
+      },
+    {
+      label: "Remove",
+      title: `Remove ${name}`,
+      warning:
+        "The VM is stopped, and its disks are deleted. Its volumes and snapshots are kept. This cannot be undone.",
+      command: () => cli("rm", !rests && "--force", name),
+      run: async () => {
+        await remove("/vms/{vm}", { vm: name, force: !rests });
+        go(href("vms"));
+        return undefined;
+      },
+    },
+  ];
+}
+
+export function runVm(image: string): Action {
+  const commandOf = (text = "") => (text ? ["sh", "-c", text] : undefined);
+  return {
+    label: "Run",
+    title: `Run a VM of ${image}`,
+    fields: [
+      { name: "name", label: "Name", initial: user.value?.prefix, required: true },
+      { name: "memory", label: "Memory", initial: "256MiB", required: true },
+      { name: "command", label: "Shell command", hint: "By default, the image's own command." },
+    ],
+    command: ({ name, memory, command }) =>
+      cli("run", "-d", option("--name", name), option("--memory", memory), image, commandOf(command)),
+    run: async ({ name = "", memory, command }) => {
+      await finished(post("/vms", {}, { name, image, memory, command: commandOf(command) }));
+      go(href("vms", name));
+      return undefined;
+    },
+  };
+}

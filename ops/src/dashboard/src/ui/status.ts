@@ -1,0 +1,33 @@
+// The colour and the word for the state of a VM.
+
+export type Tone = "good" | "busy" | "warn" | "bad" | "asleep" | "off";
+
+const TONES: Record<string, Tone> = {
+  running: "good",
+  starting: "busy",
+  stopping: "busy",
+  migrating: "busy",
+  paused: "warn",
+  unknown: "warn",
+  sleeping: "asleep",
+  unhealthy: "bad",
+  failed: "bad",
+  lost: "bad",
+};
+
+export function vmStatus(vm: { state?: string; health?: string }): { label: string; tone: Tone } {
+  let label = vm.state ?? "unknown";
+  if (label === "outgoing" || label === "incoming") {
+    label = "migrating";
+  } else if (label === "running" && (vm.health === "unhealthy" || vm.health === "starting")) {
+    label = vm.health;
+  }
+  return { label, tone: TONES[label] ?? "off" };
+}
+
+export function hostStatus(host: { state: string; drained: boolean }): { label: string; tone: Tone } {
+  if (host.state === "alive") {
+    return host.drained ? { label: "drained", tone: "warn" } : { label: "alive", tone: "good" };
+  }
+  return { label: host.state, tone: host.state === "dead" ? "bad" : "warn" };
+}

@@ -1,0 +1,118 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.nio.file.Files;
+import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.Optional;
+import java.util.Map;
+import java.io.IOException;
+import java.nio.file.Path;
+import dev.stardust.ops.resource.Dashboard;
+import java.nio.file.FileSystemException;
+
+/** Translates a Compose project whose files came in a request. */
+public final class UploadedProject {
+    private static final int MAX_FILES = 2_000;
+    private static final int MAX_PATH = 500;
+    private static final long MAX_VALUE_BYTES = 8 << 20;
+
+    private UploadedProject() {}
+
+    /** Blocks. The files exist below {@code temporary} only during the call. */
+    public static Dashboard.Converted convert(Dashboard.Project project, Path temporary) throws IOException {
+        if (project.files().size() > MAX_FILES || project.compose().isEmpty()) {
+            throw usage("a project needs a Compose file, and can have at most " + MAX_FILES + " files");
+        }
+        try (TemporaryDirectory work = TemporaryDirectory.in(Files.createDirectories(temporary), "compose-")) {
+            Path root = below(work.path().toAbsolutePath().normalize(), project.directory());
+            for (Dashboard.ProjectFile file : project.files()) {
+                write(root, file);
+            }
+            List<Path> files = project.compose().stream()
+                    .map(file -> root.relativize(below(root, file)))
+                    .toList();
+            Translation translation = Translation.of(new ComposeOptions(
+                    files, root, Map.of(), List.of(), List.of(), null, project.container(), file -> read(root, file), true));
+            return describe(project, translation, root);
+        }
+    }
+
+    private static Path below(Path directory, String path) {
+        if (path == null || path.length() > MAX_PATH || ("/" + path + "/").matches("(?s).*(/\\.{0,2}/|\\p{Cntrl}).*")) {
+            throw usage("each path of a project must be relative, without '.' or '..', and have at most " + MAX_PATH + " characters");
+        }
+        return directory.resolve(path);
+    }
+
+    /** The modes reach the guests, so they must not depend on the node's umask. */
+    private static void write(Path root, Dashboard.ProjectFile file) throws IOException {
+        if (file == null || file.data() == null) {
+            throw usage("each file of a project needs a path and data");
+        }
+        Path path = below(root, file.path());
+        try {
+            Files.createDirectories(path.getParent());
+            Files.write(path, file.data(), StandardOpenOption.CREATE_NEW);
+        } catch (FileSystemException e) {
+            throw usage("cannot store the project's file " + file.path() + ": its name is too long, or is used twice");
+        }
+        Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(file.executable() ? "rwxr-xr-x" : "rw-r--r--"));
+        for (Path parent = path.getParent(); parent.startsWith(root); parent = parent.getParent()) {
+            Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwxr-xr-x"));
+        }
+    }
+
+    private static String read(Path root, Path file) {
+        Path shown = root.relativize(root.resolve(file));
+        try {
+            return EncodedText.decode(shown, Files.readAllBytes(root.resolve(file)));
+        } catch (IOException e) {
+            throw usage("the project has no file " + shown + ": choose the whole directory of the project");
+        }
+    }
+
+    private static Dashboard.Converted describe(Dashboard.Project project, Translation translation, Path root) throws IOException {
+        translation.directories().stream().findFirst().ifPresent(directory -> {
+            throw usage("a service writes to the directory ./" + root.relativize(directory)
+                    + ", which would have to be on a host: add ':ro', use a volume, or run 'stardust deploy' on that host");
+        });
+        Set<Dashboard.NeededImage> images = new LinkedHashSet<>();
+        for (ServiceImage image : translation.images()) {
+            if (image.build() != null) {
+                throw usage("the image of service " + image.service() + " must be built: use 'stardust deploy' for this project");
+            }
+            lookUp(project.images(), image.reference()).ifPresent(image::rename);
+            images.add(new Dashboard.NeededImage(image.reference(), image.name(), !image.policy().equals("never")));
+        }
+        List<Dashboard.NeededValue> values = new ArrayList<>();
+        long bytes = 0;
+        for (StoredValue value : translation.values()) {
+            lookUp(project.versions(), value.name()).ifPresent(value::storedAs);
+            byte[] data = value.read();
+            bytes += data.length;
+            if (bytes > MAX_VALUE_BYTES) {
+                throw usage("the services mount more than " + (MAX_VALUE_BYTES >> 20) + " MiB of files: use 'stardust deploy' for this project");
+            }
+            values.add(new Dashboard.NeededValue(value.name(), data, value.directory()));
+        }
+        List<String> notes = new ArrayList<>(translation.warnings());
+        notes.addAll(translation.limits());
+
+        return new Dashboard.Converted(translation.text(), List.copyOf(images), values, List.copyOf(translation.externalVolumes()), notes);
+    }
+
+    private static Optional<String> lookUp(Map<String, String> map, String key) {
+        return Optional.ofNullable(map).map(known -> known.get(key));
+    }
+
+    private static ClusterException usage(String message) {
+        return new ClusterException(ErrorCode.USAGE, message);
+    }
+}

@@ -1,0 +1,108 @@
+package dev.stardust.ops.overview;
+
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.ops.cluster.HostList;
+import dev.stardust.cluster.ring.Zones;
+import java.util.stream.Collectors;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import java.util.Collection;
+import dev.stardust.ops.cluster.ClusterStatus;
+import java.util.concurrent.TimeUnit;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.Picture;
+import java.util.concurrent.CompletionStage;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.ops.vm.MoveViews;
+import dev.stardust.ops.vm.VmService;
+import java.util.function.Supplier;
+import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.member.Member;
+
+/** Describes the hosts, VMs and moves of the cluster for a map. Thread-safe. */
+public final class OverviewService {
+    /** Each request for a few VMs would otherwise ask all hosts for their load. */
+    private static final long LOAD_LIFE_NS = TimeUnit.SECONDS.toNanos(5);
+
+    /** A host that does not respond must not delay the news of the others. */
+    private static final long LOAD_WAIT_MS = 200;
+
+    private final Supplier<Member> node;
+    private final VmService vms;
+    private final MoveViews moves;
+    private final HistoryService history;
+    private volatile Map<String, Integer> loads = Map.of();
+    private long loadsAskedNs = System.nanoTime() - LOAD_LIFE_NS;
+
+    public OverviewService(Supplier<Member> node, VmService vms, MoveViews moves, HistoryService history) {
+        this.node = node;
+        this.vms = vms;
+        this.moves = moves;
+        this.history = history;
+    }
+
+    /** @param only the VMs to describe, which need not exist; empty for all */
+    public CompletionStage<Dashboard.Overview> overview(List<String> only) {
+        Member member = node.get();
+        boolean cutOff = member.lacksMajority();
+        return ClusterStatus.shown(member, cutOff).thenCompose(picture -> {
+            Collection<String> names = only.isEmpty()
+                    ? picture.vms().keySet()
+                    : only.stream().distinct().filter(picture.vms()::containsKey).toList();
+            return vms.list(picture, names)
+                    .thenCombine(refreshLoads(picture), (listed, refreshed) -> listed)
+                    .thenCombine(moves.running(picture), (listed, moving) -> new Dashboard.Overview(
+                            picture.hostName(member.identity().hostId()),
+                            !cutOff,
+                            HostView.of(picture).stream().map(host -> host(member, picture, host, cutOff)).toList(),
+                            Stream.of(listed).map(OverviewService::vm).toList(),
+                            moving));
+        });
+    }
+
+    private synchronized CompletionStage<Void> refreshLoads(Picture picture) {
+        if (System.nanoTime() - loadsAskedNs < LOAD_LIFE_NS) {
+            return CompletableFuture.completedStage(null);
+        }
+        loadsAskedNs = System.nanoTime();
+        return history.latest(picture)
+                .thenAccept(latest -> loads = latest.points().stream()
+                        .collect(Collectors.toMap(Dashboard.Point::host, Dashboard.Point::cpuMillicores, (earlier, later) -> later)))
+                .toCompletableFuture()
+                .copy()
+                .completeOnTimeout(null, LOAD_WAIT_MS, TimeUnit.MILLISECONDS);
+    }
+
+    private Dashboard.Host host(Member member, Picture picture, HostView view, boolean cutOff) {
+        return new Dashboard.Host(
+                view.name(),
+                view.state().label(),
+                view.labels().get(Zones.LABEL),
+                HostList.reason(member, picture, view, cutOff),
+                view.drained(),
+                picture.hosts().get(view.id()).cpus(),
+                view.state() == HostState.ALIVE ? loads.get(view.name()) : null,
+                view.memoryMib(),
+                view.usedMib(),
+                view.vms(),
+                view.labels());
+    }
+
+    private static Dashboard.Vm vm(Vms.Vm vm) {
+        return new Dashboard.Vm(
+                vm.name(),
+                vm.host(),
+                vm.state(),
+                vm.memoryMib(),
+                unlessEmpty(vm.health()),
+                unlessEmpty(vm.deployment()),
+                vm.operation(),
+                unlessEmpty(vm.reason()));
+    }
+
+    private static String unlessEmpty(String text) {
+        return "".equals(text) ? null : text;
+    }
+}

@@ -1,0 +1,85 @@
+package dev.stardust.ops.overview;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.concurrent.CompletionException;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Nodes;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.ops.api.Caller;
+import java.util.Set;
+import java.util.function.Supplier;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.status.StatusChecks;
+import dev.stardust.ops.status.ClusterChecks;
+
+/** Runs the checks of {@code stardust doctor} that concern the cluster, as far as a caller may see their results. */
+public record ProblemService(Supplier<Member> node, Requests requests) {
+    /** A limited token sees only its own items of these lists, and no other check. */
+    private static final Set<Operation<?, ?>> FOR_LIMITED = Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST);
+
+    /** Measures every disk of the cluster, which is too slow for a page that asks repeatedly. */
+    private static final Operation<?, ?> TOO_SLOW = Usage.GET;
+
+    /** Runs an operation of this node. */
+    public interface Requests {
+        <R> CompletionStage<R> get(Operation<Void, R> operation);
+    }
+
+    public CompletionStage<Finding[]> problems(Caller caller) {
+        StatusChecks.Api api = new StatusChecks.Api() {
+            @Override
+            public <R> R get(Operation<Void, R> operation) {
+                try {
+                    return requests.get(operation).toCompletableFuture().join();
+                } catch (CompletionException e) {
+                    throw new ClusterException(ErrorCode.REFUSED, Causes.text(e));
+                }
+            }
+
+            @Override
+            public boolean allows(Operation<Void, ?> operation) {
+                return !operation.equals(TOO_SLOW)
+                        && caller.role().includes(operation.role())
+                        && (!caller.isLimited() || FOR_LIMITED.contains(operation));
+            }
+
+            @Override
+            public boolean shows(String name) {
+                return caller.covers(name);
+            }
+        };
+        return node.get().withFiles(() -> find(api, caller).stream()
+                .filter(finding -> !finding.status().equals("ok"))
+                .sorted(Comparator.comparing(finding -> !finding.status().equals("error")))
+                .toArray(Finding[]::new));
+    }
+
+    private static List<Finding> find(StatusChecks.Api api, Caller caller) {
+        Nodes.Cluster cluster = api.get(Nodes.CLUSTER);
+        if (cluster.leader().equals(Nodes.NO_LEADER)) {
+            return List.of(ClusterChecks.noMajority());
+        }
+        List<Finding> findings = new ArrayList<>();
+        for (Nodes.Host host : api.get(Nodes.HOSTS)) {
+            if (!host.state().equals("alive")) {
+                Finding absent = ClusterChecks.absent(host);
+                findings.add(new Finding(absent.check(), absent.status(), host.name() + ": " + absent.message(), absent.fix()));
+            }
+        }
+        findings.addAll(StatusChecks.all(api, "stardust up"));
+        if (!caller.isLimited()) {
+            findings.addAll(ClusterChecks.ofCluster(cluster));
+        }
+        return findings;
+    }
+}

@@ -1,0 +1,35 @@
+package dev.stardust.ops.routes;
+
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.ops.deployment.ProjectConverter;
+import dev.stardust.ops.overview.HistoryService;
+import dev.stardust.ops.vm.MoveViews;
+import dev.stardust.ops.overview.ProblemService;
+import dev.stardust.ops.overview.OverviewService;
+import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Routes;
+
+/** Handles the API requests that the dashboard adds. */
+record DashboardRoutes(
+        OverviewService overview, ProblemService problems, MoveViews moves, HistoryService history, ProjectConverter projects) {
+    void addTo(Routes routes) {
+        routes.on(Dashboard.OVERVIEW, call -> overview.overview(call.all("vm")))
+                .on(Dashboard.PROBLEMS, call -> problems.problems(call.caller()))
+                .on(Dashboard.LAST_MOVE, call -> moves.last(call.word("vm")))
+                .on(Dashboard.VM_HISTORY, call -> history.ofVm(call.word("vm"), call.number("seconds")))
+                .on(Dashboard.HOST_HISTORY, call -> history.ofHost(call.word("host"), call.number("seconds")))
+                .on(Dashboard.CONVERT, call -> projects.convert(call.body()));
+    }
+
+    static ProblemService.Requests requestsOf(Routes routes) {
+        return new ProblemService.Requests() {
+            @Override
+            public <R> CompletionStage<R> get(Operation<Void, R> operation) {
+                return routes.ask(operation, Call.of(null, Map.of()));
+            }
+        };
+    }
+}
