@@ -16,11 +16,12 @@ function find(area: HTMLElement, attribute: string, name: string): HTMLElement |
 /** Returns a curve between the facing edges of two tiles. */
 function curve(area: DOMRect, from: DOMRect, to: DOMRect): string {
   const point = (x: number, y: number) => `${Math.round(x - area.x)} ${Math.round(y - area.y)}`;
-  const [x1, x2] = [from.x + from.width / 2, to.x + to.width / 2];
-  if (Math.abs(to.y - from.y) < 80) {
-    const y = Math.max(from.bottom, to.bottom) + 34;
-    return `M${point(x1, from.bottom)}C${point(x1, y)} ${point(x2, y)} ${point(x2, to.bottom + 3)}`;
+  if (to.x > from.right || to.right < from.x) {
+    const [x1, x2] = to.x > from.x ? [from.right, to.x - 3] : [from.x, to.right + 3];
+    const [y1, y2] = [from.y + from.height / 2, to.y + to.height / 2];
+    return `M${point(x1, y1)}C${point((x1 + x2) / 2, y1)} ${point((x1 + x2) / 2, y2)} ${point(x2, y2)}`;
   }
+  const [x1, x2] = [from.x + from.width / 2, to.x + to.width / 2];
   const [y1, y2] = to.y > from.y ? [from.bottom, to.y - 3] : [from.y, to.bottom + 3];
   return `M${point(x1, y1)}C${point(x1, (y1 + y2) / 2)} ${point(x2, (y1 + y2) / 2)} ${point(x2, y2)}`;
 }

@@ -99,8 +99,8 @@ export function ClusterMap(props: { preview?: Mark[]; filter?: string }) {
             </span>
           ))}
           <span class="hint">
-            Width shows memory.
-            {migrates && <span class="pointer"> To migrate a VM, drag it onto a host, or focus it and press M.</span>}
+            Wider VMs have more memory.
+            {migrates && <span class="pointer"> Drag one onto a host to migrate it, or press M.</span>}
           </span>
         </footer>
       )}

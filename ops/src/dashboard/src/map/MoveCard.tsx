@@ -11,11 +11,9 @@ export function MoveCard(props: { move: Move; isDone: boolean; children?: Compon
   const rounds = progress?.rounds ?? [];
   const going = props.isDone ? undefined : progress?.going;
   // A round's pages were sent, or were zero or on the target already. Sent pages are also compressed.
-  const pages = rounds.reduce(
-    (sum, round) => sum + round.sent + round.zero + round.base + round.same + round.unchanged,
-    0,
-  );
-  const saved = Math.max(0, pages * PAGE_BYTES - (progress?.bytes ?? 0));
+  const pages = rounds.reduce((sum, round) => sum + round.sent + round.zero + round.base + round.same + round.unchanged, going?.pages ?? 0);
+  const sent = (progress?.bytes ?? 0) + (going?.bytes ?? 0);
+  const saved = Math.max(0, pages * PAGE_BYTES - sent);
   const largest = Math.max(1, ...rounds.map((round) => round.bytes));
   const estimate = progress?.estimateMs ? `about ${duration(progress.estimateMs)}` : "not yet";
   return (
@@ -40,7 +38,7 @@ export function MoveCard(props: { move: Move; isDone: boolean; children?: Compon
           <Figures
             items={[
               ["Rounds", String(rounds.length + (going ? 1 : 0))],
-              ["Sent", bytes(progress.bytes)],
+              ["Sent", bytes(sent)],
               ["Saved", bytes(saved)],
               ["Pause", progress.pausedUs ? duration(progress.pausedUs / 1_000) : estimate],
             ]}

@@ -64,7 +64,7 @@ function Placement({ vm }: { vm: string }) {
             <Facts
               rows={[
                 ["Placement", sentence(found.where ?? "")],
-                ["If it stops", sentence(found.restart ?? "")],
+                ["Restart policy", sentence(found.restart ?? "")],
                 ["If its host dies", sentence(found.death ?? "")],
                 ["Rebalancing", sentence(found.balance ?? "")],
               ]}

@@ -1,5 +1,6 @@
 package dev.stardust.migration.core;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
 import dev.stardust.vm.process.RunsIn;
@@ -11,11 +12,17 @@ import dev.stardust.vm.process.RunsIn;
  * @param done the pages and disk blocks processed so far
  * @param total the pages and disk blocks in the round
  * @param micros the time since the round started
+ * @param bytes the bytes that the round has sent so far; null if they are not counted
  */
 @RunsIn(BOTH)
-public record RoundSoFar(int round, long done, long total, long micros) {
+public record RoundSoFar(int round, long done, long total, long micros, @JsonInclude(JsonInclude.Include.NON_NULL) Long bytes) {
     /** The progress before the first round. */
     public static final RoundSoFar NONE = new RoundSoFar(0, 0, 0, 0);
+
+    /** Creates a progress without a count of bytes. */
+    public RoundSoFar(int round, long done, long total, long micros) {
+        this(round, done, total, micros, null);
+    }
 
     /** Returns the percentage of pages and blocks processed. */
     public int percent() {

@@ -10,13 +10,18 @@ final class RoundMeter {
     private final long total;
     private final LongSupplier taken;
     private final long before;
+    private final LongSupplier bytes;
+    private final long bytesBefore;
     private final long beganNs = System.nanoTime();
 
     /**
      * @param total the number of pages and blocks in the round
      * @param taken returns the number processed in all rounds
+     * @param bytes returns the bytes sent in all rounds
      */
-    RoundMeter(int round, long total, LongSupplier taken) {
+    RoundMeter(int round, long total, LongSupplier taken, LongSupplier bytes) {
+        this.bytes = bytes;
+        bytesBefore = bytes.getAsLong();
         this.round = round;
         this.total = total;
         this.taken = taken;
@@ -28,6 +33,6 @@ final class RoundMeter {
                 round,
                 Math.min(total, taken.getAsLong() - before),
                 total,
-                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs), bytes.getAsLong() - bytesBefore);
     }
 }

@@ -385,7 +385,7 @@ final class SendSession {
     private void sendFirstRound() throws IOException {
         long pageCount = pages.unsent().cardinality();
         long blockCount = disks.collect();
-        meter = new RoundMeter(1, pageCount + blockCount, encoder::taken);
+        meter = new RoundMeter(1, pageCount + blockCount, encoder::taken, this::bytes);
         boolean memoryFirst =
                 target.blocksAsPages() && !pages.isPostCopy() && blockCount <= MAX_BLOCKS_PER_PAGE * pageCount;
         if (memoryFirst) {
@@ -407,7 +407,7 @@ final class SendSession {
         if (round == 1) {
             sendFirstRound();
         } else {
-            meter = new RoundMeter(round, pages.collect() + disks.collect(), encoder::taken);
+            meter = new RoundMeter(round, pages.collect() + disks.collect(), encoder::taken, this::bytes);
         }
         // Throttle only after collecting writes, because a paused guest may report all pages as dirty.
         GuestThrottle brake = slowing == null ? null : new GuestThrottle(machine, slowing);

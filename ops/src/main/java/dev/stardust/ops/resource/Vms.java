@@ -511,8 +511,15 @@ public final class Vms {
      *
      * @param percent the share of the round's pages and disk blocks that has been sent
      * @param leftMs the estimated remaining time, at the rate so far
+     * @param bytes the bytes that the round has sent so far; missing if they are not counted
+     * @param pages the pages and disk blocks that these bytes stand for
      */
-    public record Going(int round, int percent, long leftMs) {}
+    public record Going(int round, int percent, long leftMs, Long bytes, Long pages) {
+        /** Creates a progress without a count of bytes. */
+        public Going(int round, int percent, long leftMs) {
+            this(round, percent, leftMs, null, null);
+        }
+    }
 
     /**
      * The progress or result of a live migration.
