@@ -85,9 +85,16 @@ export function actionsOf(summary: Schemas["DeploymentsSummary"]): (Action | fal
           hint: "Its name, without the number of a replica.",
           required: true,
         },
-        { name: "count", label: "Replicas", kind: "number", hint: "Surplus VMs are stopped.", required: true },
+        {
+          name: "count",
+          label: "Replicas",
+          kind: "number",
+          initial: "2",
+          hint: "Surplus VMs are stopped.",
+          required: true,
+        },
       ],
-      command: ({ entry, count }) => cli("deployment", "scale", deployment, `${entry || "ENTRY"}=${count || "N"}`),
+      command: ({ entry, count }) => cli("deployment", "scale", deployment, `${entry || "ENTRY"}=${count}`),
       run: following(deployment, ({ entry = "", count }) =>
         post("/deployments/{deployment}/scale", { deployment }, { counts: { [entry]: Number(count) } }),
       ),

@@ -11,7 +11,10 @@ export function MoveCard(props: { move: Move; isDone: boolean; children?: Compon
   const rounds = progress?.rounds ?? [];
   const going = props.isDone ? undefined : progress?.going;
   // A round's pages were sent, or were zero or on the target already. Sent pages are also compressed.
-  const pages = rounds.reduce((sum, round) => sum + round.sent + round.zero + round.base + round.same + round.unchanged, going?.pages ?? 0);
+  const pages = rounds.reduce(
+    (sum, round) => sum + round.sent + round.zero + round.base + round.same + round.unchanged,
+    going?.pages ?? 0,
+  );
   const sent = (progress?.bytes ?? 0) + (going?.bytes ?? 0);
   const saved = Math.max(0, pages * PAGE_BYTES - sent);
   const largest = Math.max(1, ...rounds.map((round) => round.bytes));

@@ -14,14 +14,14 @@ type Props<T> = {
   searched?: (row: T) => (string | undefined)[];
 };
 
-/** On a phone, each row becomes a list of its cells. */
+/** Leaves out empty columns. On a phone, each row becomes a list of its cells. */
 export function Table<T>(props: Props<T>) {
   const [filter, setFilter] = useState("");
   const [shown, setShown] = useState(PAGE);
   if (props.rows.length === 0) {
     return <>{props.empty}</>;
   }
-  const columns = props.columns.filter((column) => column !== false);
+  const columns = props.columns.filter((column) => column !== false).filter(([, cell]) => props.rows.some(cell));
   const terms = filter.toLowerCase().split(/\s+/).filter(Boolean);
   const rows = props.rows.filter((row) =>
     terms.every((term) => props.searched?.(row).join(" ").toLowerCase().includes(term)),

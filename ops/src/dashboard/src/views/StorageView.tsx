@@ -91,10 +91,7 @@ function Copies({ cluster, volumes }: { cluster: Schemas["NodesCluster"]; volume
         rows={[
           ["Chunks", state],
           ["Wanted copies", cluster.replication?.toString()],
-          [
-            "With only one copy",
-            cluster.hosts > 1 && `${uncounted.length > 0 ? "at least " : ""}${count(single, "chunk")}`,
-          ],
+          ["Single copies", cluster.hosts > 1 && `${uncounted.length > 0 ? "at least " : ""}${count(single, "chunk")}`],
           [
             "Volumes",
             weak.map((volume) => `${volume.name} is ${volume.copies?.state}`).join("\n") ||

@@ -24,7 +24,7 @@ export function VmTable({ host }: { host?: string }) {
         ["Name", (vm) => <Link to="vms" name={vm.name} />],
         ["State", (vm) => <Badge {...vmStatus(vm)} />],
         !host && ["Host", (vm) => <Link to="hosts" name={vm.host} />],
-        ["Deployment", (vm) => <Link to="deployments" name={vm.deployment} />],
+        ["Deployment", (vm) => vm.deployment && <Link to="deployments" name={vm.deployment} />],
         ["Memory", (vm) => mib(vm.memoryMib), "number"],
         ["Notes", (vm) => vm.operation ?? vm.reason, "text"],
       ]}

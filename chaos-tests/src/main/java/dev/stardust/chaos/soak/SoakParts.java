@@ -50,6 +50,8 @@ final class SoakParts {
             linux("shop", "NetworkShop"),
             linux("compose", "Compose"),
             linux("compose-shop", "ComposeShop"),
+            linux("dashboard-shop", "DashboardShop"),
+            linux("dashboard-views", "DashboardViews"),
             linux("network", "ClusterNetwork|NetworkGuests"),
             linux("linux", ".*"),
             new TestGroup("other", ".*"));

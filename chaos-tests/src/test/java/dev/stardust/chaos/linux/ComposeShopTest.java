@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("linux-portable")
 @Timeout(1700)
 class ComposeShopTest {
-    private static final Path SHOP = Cli.home().resolve("examples/shop");
+
 
     /** Emulated guests need minutes to start PostgreSQL. */
     private static final int LIMIT_MS = 600_000;
@@ -39,28 +39,13 @@ class ComposeShopTest {
     @ParameterizedTest
     @ValueSource(strings = {"container", "vm"})
     void survivesACanaryAChangedSecretADrainAndTheDeathOfAHost(String runtime) throws Exception {
-        Path images = BuildCache.folder()
-                .resolve("shop-"
-                        + Sha256.of(Files.readString(SHOP.resolve("build-images.sh")))
-                                .substring(0, 8));
-        External.run(1200, List.of(SHOP.resolve("build-images.sh").toString(), images.toString()));
+        Path images = ShopImages.build();
         try (NetworkHosts started = new NetworkHosts(8)) {
             hosts = started;
             user = hosts.start();
             SmallKernel.buildBusybox(cli());
             user.out("cluster set rebalance off");
-            Path log = user.nodes().folder().resolve("registry.log");
-            hosts.serveOn(
-                    "node-1",
-                    "sh",
-                    "-c",
-                    "exec \"$0\" \"$1\" >\"$2\" 2>&1",
-                    SHOP.resolve("serve-images.sh").toString(),
-                    images.toString(),
-                    log.toString());
-            await("the registry has the images", () -> hosts.on("node-1", "cat " + log + " || true")
-                    .contains("serving the images"));
-
+            ShopImages.serve(images, hosts, user);
             setPassword("first password");
             deploy(runtime, "Hello");
             assertTakesOrders("the deploy");
@@ -120,7 +105,7 @@ class ComposeShopTest {
                         "deploy",
                         "--runtime",
                         runtime,
-                        SHOP.resolve("compose.yaml").toString())
+                        ShopImages.PROJECT.resolve("compose.yaml").toString())
                 .ok();
     }
 

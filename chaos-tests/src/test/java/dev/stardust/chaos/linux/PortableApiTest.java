@@ -94,6 +94,9 @@ class PortableApiTest {
                 POST /volumes {name: api, size: 16MiB, host: node-1}
                 POST /volumes/api/move {to: node-2}
                 GET /nodes/node-2/drain-plan?allow-restart=true
+                GET /nodes/node-2/history?seconds=86400
+                POST /sign-in/tickets
+                POST /sign-in/sessions
                 POST /uploads/UPLOAD/end?size=10
                 GET /uploads/UPLOAD/parts?offset=0
                 GET /snapshots/api-devices
@@ -104,7 +107,7 @@ class PortableApiTest {
                         .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
             // The other tests and soak tests of this class cover these routes.
-            if (!path.matches(".*/(stream|drain|drain-plan|backups)|/vms/.*/memory.*|/networks/.*")) {
+            if (!path.matches(".*/(stream|drain|drain-plan|backups)|/vms/.*/memory.*|/networks/.*|/nodes/.*/history")) {
                 api.ok("GET " + path.replaceAll("\\{\\w+}", "api"));
             }
         }

@@ -163,8 +163,8 @@ class RouteRightsTest {
 
     /** Returns "yes" if the handler was reached, and "no" if a right was missing. */
     private static String outcome(HttpResponse<String> response) {
-        // The server has its own handlers for jobs and for the description.
-        boolean own = response.uri().getPath().matches("/v1/(jobs.*|openapi.json)")
+        // The server has its own handlers for jobs, the description and sign-ins.
+        boolean own = response.uri().getPath().matches("/v1/(jobs.*|openapi.json|sign-in/.*)")
                 && Set.of(200, 404).contains(response.statusCode());
         return own || response.statusCode() == REACHED
                 ? "yes"

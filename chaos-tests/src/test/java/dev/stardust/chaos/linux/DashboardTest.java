@@ -1,0 +1,227 @@
+package dev.stardust.chaos.linux;
+
+import java.util.List;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import dev.stardust.chaos.browser.Browser;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import static dev.stardust.chaos.linux.DashboardUser.tile;
+import static dev.stardust.chaos.linux.DashboardUser.box;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+
+/** Operates a cluster of three hosts in Chromium. {@link DashboardShopTest} is the long form. */
+@Tag("linux-portable")
+@Timeout(1200)
+class DashboardTest {
+    private static final String MARKUP = "<img id=injected src=x>";
+    private static final String FILE =
+            """
+            name: app # MARKUP
+            prefix: true
+            vms:
+              - {name: web, count: 2, memory: 32MiB, args: rate_mibs=0}
+              - name: shell
+                image: busybox
+                memory: 128MiB
+                labels: {"<b>": "MARKUP"}
+                command: [sh, -c, "echo 'MARKUP'; exec sleep 1d"]
+            """
+                    .replace("MARKUP", MARKUP);
+
+    private DashboardCluster cluster;
+    private Operator admin;
+    private DashboardUser user;
+    private Browser page;
+
+    @Test
+    void runsAnApplicationWithOnlyThePage() throws Exception {
+        try (DashboardCluster started = new DashboardCluster();
+                DashboardUser opened = new DashboardUser(started.admin.at())) {
+            cluster = started;
+            admin = started.admin;
+            user = opened;
+            page = opened.browser;
+            SmallKernel.buildBusybox(cluster.cli());
+            String link = user.signIn(admin);
+
+            deploy();
+            migrate();
+            updateAndRollBack();
+            assertMarkupStaysText();
+            assertOtherRoles();
+            user.assertNoConsoleErrors();
+
+            // These steps cause failed requests, which the console reports.
+            assertErrorsAreMarked();
+            page.click(".account button", "Sign out");
+            page.open(link);
+            page.await(".notice", "already used");
+            assertRelayAndRecovery();
+        }
+    }
+
+    private void deploy() {
+        user.press("Deploy");
+        page.fill("textarea", FILE);
+        user.preview("app: 3 new VMs");
+        page.await(".host [data-outline=app-web-1]", "new");
+        assertEquals(0, admin.get("/vms").size());
+        user.press("Deploy");
+        assertTrue(user.awaitTask().contains("stardust deploy deployment.yaml"));
+        page.await(".meter", "3 of 3");
+        user.assertSound();
+
+        user.go("vms/app-shell/terminal");
+        user.shell("echo $((6 * 7))-$(hostname); echo '" + MARKUP + "'", "42-app-shell");
+        assertNoMarkup();
+        user.assertSound();
+    }
+
+    private void migrate() {
+        user.go("");
+        String vm = "app-web-1";
+        String first = user.hostOf(vm);
+        String second = first.equals("node-2") ? "node-3" : "node-2";
+        awaitHistory(vm, first);
+        page.drag(tile(vm), box(second));
+        assertTrue(user.awaitTask().contains("stardust migrate " + vm + " --to " + second));
+        page.await(box(second) + " " + tile(vm), "");
+        page.await("[data-move=" + vm + "][data-done=true] .figures", "Pause");
+        assertTrue(page.text("[data-move] .figures").matches("(?s)Rounds\\s+[1-9].*Sent\\s+[1-9].*Saved\\s+[1-9].*Pause\\s+[0-9.]+ m?s"), page.text("[data-move]"));
+        user.assertSound();
+
+        user.go("vms/" + vm);
+        page.await(".plot[data-hosts='" + first + " " + second + "'] canvas", "");
+        page.await(".card", "was migrated from " + first);
+        user.assertSound();
+
+        user.go("");
+        page.type(tile(vm), "m");
+        page.type("dialog select", first);
+        page.await("dialog .command", "--to " + first);
+        user.confirm();
+        user.awaitTask();
+        page.await(box(first) + " " + tile(vm), "");
+
+        user.drain(first, vm);
+    }
+
+    private void awaitHistory(String vm, String host) {
+        LocalCluster.await("a measurement of " + vm, Operator.LIMIT_MS, () -> admin.get("/vms/" + vm + "/history")
+                .findValuesAsText("host")
+                .contains(host));
+    }
+
+    private void updateAndRollBack() {
+        user.go("deployments/app/file");
+        user.edit("32MiB", "48MiB");
+        user.preview("app: 2 changed VMs");
+        page.await(tile("app-web-2"), "restarts");
+        user.press("Deploy");
+        page.await("dialog", "restarts or stops app-web-1, app-web-2");
+        assertEquals("32", admin.of("app-web-1", "memoryMib"));
+        user.confirm();
+        user.awaitTask();
+        assertEquals("48", admin.of("app-web-1", "memoryMib"));
+
+        user.go("deployments/app/history");
+        user.press("Roll back");
+        page.await("dialog .command", "stardust deployment rollback app 1");
+        user.confirm();
+        user.awaitTask();
+        assertEquals("32", admin.of("app-web-1", "memoryMib"));
+    }
+
+    private void assertMarkupStaysText() throws Exception {
+        cluster.cli().run("snapshot", "create", "app-web-1", "--message", MARKUP).ok();
+        Path file = Files.writeString(cluster.nodes.folder().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
+        cluster.cli().run("deploy", file.toString()).ok();
+        for (String view : List.of(
+                "vms/app-shell", "vms/app-shell/logs", "vms/app-web-1/snapshots", "deployments/app/history", "events", "vms/" + MARKUP)) {
+            user.go(view);
+            page.await("main", MARKUP);
+            assertNoMarkup();
+        }
+        assertEquals("", page.script("return document.cookie").asText());
+    }
+
+    private void assertNoMarkup() {
+        assertFalse(page.has("#injected", ""));
+    }
+
+    private void assertOtherRoles() throws Exception {
+        String viewer = cluster.createToken("wall --role viewer");
+        String limited = cluster.createToken("ann --role operator --prefix app-web");
+        user.signInAgain(viewer);
+        for (String view : List.of("", "vms/app-web-1", "vms/app-web-1/snapshots", "deployments/app/history", "hosts", "images", "storage", "deploy")) {
+            user.go(view);
+            assertFalse(page.has("[data-action], textarea, .movable, a[href$=terminal], a[href$=tokens]", ""), view);
+        }
+        user.signInAgain(limited);
+        user.go("");
+        page.await(tile("app-web-1"), "");
+        assertFalse(page.has(tile("app-shell"), ""));
+        user.assertNoConsoleErrors();
+
+        admin.out("token revoke ann");
+        page.await(".sign-in .notice", "is revoked");
+        page.type("#token", viewer + Browser.ENTER);
+        page.await(".who", "viewer");
+        int status = page.script(
+                        """
+                        return fetch('/v1/vms/app-web-1/stop', {method: 'POST',
+                            headers: {Authorization: 'Bearer ' + sessionStorage.getItem('stardust-session')}}).then(r => r.status)""")
+                .asInt();
+        assertEquals(403, status);
+        user.signInAgain(Files.readString(cluster.nodes.tokenFile()).strip());
+        assertEquals(List.of(), page.consoleErrors().stream().filter(error -> !error.matches(".*status of 40[13].*")).toList());
+    }
+
+    private void assertErrorsAreMarked() {
+        user.go("deploy");
+        page.fill("textarea", "name: x\nvms:\n  - name: x\n    memory: " + MARKUP + "\n");
+        user.press("Preview");
+        page.await(".editor .wrong", "4");
+        page.await(".file-errors", MARKUP);
+        assertNoMarkup();
+        user.assertSound();
+    }
+
+    /** The page is served by a node that then loses its majority, stops, and returns. */
+    private void assertRelayAndRecovery() throws Exception {
+        Member first = admin.at();
+        Path token = Files.copy(cluster.nodes.tokenFile(), first.data().resolve("copied-token"));
+        Process relay = new ProcessBuilder(Cli.command(
+                        List.of(), "ui", "--no-open", "--node", "https://127.0.0.1:" + first.portBase(), "--token-file", token.toString()))
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        try {
+            String link = relay.inputReader().readLine();
+            assertTrue(link.startsWith("http://127.0.0.1:") && !link.contains(":" + first.portBase()), link);
+            page.open(link);
+            page.await(".account", "Live from node-1");
+
+            LocalCluster.killNode(cluster.nodes.member("node-2"));
+            LocalCluster.killNode(cluster.nodes.member("node-3"));
+            page.await("[data-connection=no-majority]", "cannot reach a majority");
+            LocalCluster.killNode(first);
+            page.await("[data-connection=unreachable]", "does not respond");
+            assertTrue(page.has(tile("app-shell"), ""));
+
+            cluster.nodes.start(first);
+            cluster.nodes.start(cluster.nodes.member("node-2"));
+            page.await(".account", "Live from node-1");
+            page.await(".problem", "node-3");
+        } finally {
+            relay.destroyForcibly().waitFor();
+        }
+    }
+}

@@ -1,0 +1,165 @@
+package dev.stardust.chaos.linux;
+
+import java.util.Map;
+import java.util.List;
+import java.nio.file.Files;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import java.io.IOException;
+import java.nio.file.Path;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Checks every view of the dashboard, empty, busy and broken, in both themes and at both widths. The screenshots go to
+ * {@code target/reports/dashboard}.
+ */
+@Tag("soak")
+@Tag("linux-portable")
+@Timeout(1700)
+class DashboardViewsTest {
+    private static final Path SCREENSHOTS = Cli.home().resolve("target/reports/dashboard");
+    private static final String LISTS =
+            "map deployments deploy vms hosts hosts/node-1 hosts/node-2/drain rebalance events storage images volumes networks secrets tokens";
+    private static final String DETAILS =
+            "vms/shop-db vms/shop-db/snapshots vms/shop-db/events vms/tools/logs vms/tools/terminal deployments/shop deployments/shop/file deployments/shop/history";
+    private static final String SHOP =
+            """
+            name: shop
+            prefix: true
+            vms:
+              - {name: web, count: 4, memory: 64MiB, args: rate_mibs=0}
+              - {name: cache, count: 2, memory: 128MiB, args: rate_mibs=0}
+              - {name: db, memory: 256MiB, args: ws_mib=96 rate_mibs=1}
+            """;
+
+    private DashboardCluster cluster;
+    private Operator admin;
+    private DashboardUser user;
+
+    @BeforeEach
+    void start() throws Exception {
+        Files.createDirectories(SCREENSHOTS);
+        cluster = new DashboardCluster();
+        admin = cluster.admin;
+        user = new DashboardUser(admin.at());
+        user.signIn(admin);
+    }
+
+    @AfterEach
+    void stop() {
+        if (user != null) {
+            user.close();
+        }
+        if (cluster != null) {
+            cluster.close();
+        }
+    }
+
+    @Test
+    void everyViewIsAccessibleAndFitsItsWindow() throws Exception {
+        visit("empty", LISTS);
+
+        fill();
+        visit("busy", LISTS + " " + DETAILS);
+        user.go("tokens");
+        user.press("Create");
+        look("busy-dialog");
+        user.browser.click("dialog button", "Cancel");
+        user.go("deployments/shop/file");
+        user.edit("count: 4", "count: 6");
+        user.preview("2 new VMs");
+        look("busy-plan");
+        startSlowMigration();
+        look("busy-migration");
+        admin.out("migrate shop-db --cancel");
+        user.assertNoConsoleErrors();
+
+        String lost = admin.of("shop-cache-1", "host").equals("node-1") ? "shop-cache-2" : "shop-cache-1";
+        Member dead = cluster.nodes.member(admin.of(lost, "host"));
+        LocalCluster.killHost(dead);
+        user.browser.await(".host.dead", "");
+        user.browser.await(".problem", lost);
+        visit("broken", LISTS + " deployments/shop hosts/" + dead.name() + " vms/missing vms/" + lost + " vms/" + lost + "/logs");
+        user.go("deploy");
+        user.edit("memory", "memroy");
+        user.press("Preview");
+        user.browser.await(".editor .wrong", "");
+        look("broken-file");
+        user.go("");
+        LocalCluster.killNode(admin.at());
+        user.browser.await("[data-connection=unreachable]", "");
+        look("broken-unreachable");
+        user.browser.click(".account button", "Sign out");
+        user.browser.await(".sign-in", "");
+        look("empty-sign-in");
+    }
+
+    /** {@code scripts/dashboard-image.sh} copies this screenshot into the manual. */
+    @Test
+    void aMigrationIsSeenMoving() throws Exception {
+        fill();
+        user.browser.resize(1180, 640);
+        startSlowMigration();
+        user.browser.await(".arrows.flowing path", "");
+        user.browser.await("[data-outline=shop-db]", "from ");
+        user.browser.await("the round has sent data", Operator.LIMIT_MS, () -> user.browser
+                .text("[data-move]")
+                .matches("(?s).*round 1, [1-9][0-9]%.*Sent\\s+[0-9.]+ MiB.*"));
+        Files.write(SCREENSHOTS.resolve("readme.png"), user.browser.screenshot());
+    }
+
+    private void fill() throws Exception {
+        SmallKernel.buildBusybox(cluster.cli());
+        for (String zone : List.of("node-1 zone=east", "node-2 zone=east", "node-3 zone=west")) {
+            admin.out("node label " + zone);
+        }
+        admin.with("deploy", SHOP).ok();
+        cluster.cli()
+                .runLong("run", "-d", "--name", "tools", "--memory", "128MiB", "-v", "data:/data", "busybox", "sh", "-c", "while date; do sleep 5; done")
+                .ok();
+        for (String vm : List.of("preview", "ci-1", "ci-2", "report")) {
+            admin.out("run --name " + vm + " --memory 64MiB --args rate_mibs=0");
+        }
+        admin.out("sleep preview");
+        admin.out("stop report");
+        admin.out("snapshot create shop-db --message nightly");
+        admin.with("secret set db-password", "secret").ok();
+        cluster.createToken("ann --role operator --prefix shop --allow-ports 8000-8099 --expires 90d");
+    }
+
+    private void startSlowMigration() {
+        user.go("");
+        user.browser.await(".page-head", "no problems");
+        String target = admin.of("shop-db", "host").equals("node-2") ? "node-3" : "node-2";
+        cluster.nodes.client(admin.at()).post("/vms/shop-db/migrate", Map.of("to", target, "mibPerSecond", 1));
+        user.browser.await("[data-move=shop-db]", "round 1");
+    }
+
+    private void visit(String state, String views) throws IOException {
+        for (String view : views.split(" ", -1)) {
+            user.go(view.equals("map") ? "" : view);
+            if (view.endsWith("terminal")) {
+                user.shell("ls /", "proc");
+            }
+            look(state + "-" + view.replace('/', '-'));
+        }
+    }
+
+    private void look(String name) throws IOException {
+        for (int width : List.of(390, 1280)) {
+            for (String theme : List.of("dark", "light")) {
+                user.browser.resize(width, 800);
+                user.browser.preferDark(theme.equals("dark"));
+                user.browser.await("html[data-theme=" + theme + "]", "");
+                Files.write(SCREENSHOTS.resolve(name + "." + width + "." + theme + ".png"), user.browser.screenshot());
+                user.assertSound();
+            }
+        }
+    }
+}

@@ -1,0 +1,91 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.nio.file.Files;
+import java.util.stream.Stream;
+import java.util.Map;
+import java.util.ArrayList;
+import java.util.List;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import java.io.IOException;
+import java.nio.file.Path;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Dashboard.ProjectFile;
+
+class UploadedProjectTest {
+    @TempDir
+    Path node;
+
+    private static ProjectFile file(String path, String text) {
+        return new ProjectFile(path, text.getBytes(StandardCharsets.UTF_8), text.startsWith("#!"));
+    }
+
+    private Dashboard.Converted convert(String compose, ProjectFile... others) throws IOException {
+        List<ProjectFile> files = new ArrayList<>(List.of(others));
+        files.add(file("compose.yaml", compose));
+        return UploadedProject.convert(
+                new Dashboard.Project("shop", files, List.of("compose.yaml"), false, Map.of("redis:7", "mine"), Map.of("shop.secrets.key", "v1")),
+                node.resolve("tmp"));
+    }
+
+    @Test
+    void translatesAProjectWithItsFilesAndLeavesNoneBehind() throws IOException {
+        Dashboard.Converted converted = convert(
+                "{services: {db: {image: 'redis:7', hostname: $NAME, secrets: [key]}}, secrets: {key: {file: keys/a}}}",
+                file(".env", "\uFEFFNAME=cache\r\n"),
+                file("keys/a", "value"));
+        Stream.of("name: shop", "image: mine", "hostname: cache", "shop.secrets.key@v1")
+                .forEach(part -> assertTrue(converted.text().contains(part), converted.text()));
+        assertEquals(List.of(new Dashboard.NeededImage("redis:7", "mine", true)), converted.images());
+        assertEquals("value", new String(converted.values().get(0).data(), StandardCharsets.UTF_8));
+        assertEquals(0, node.resolve("tmp").toFile().list().length);
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "{services: {a: {image: x, env_file: PATH}}}",
+                "{services: {a: {image: x, env_file: [{path: PATH, required: false}]}}}",
+                "{services: {a: {image: x, volumes: ['PATH:/t:ro']}}}",
+                "{services: {a: {image: x, volumes: [{type: bind, source: PATH, target: /t}]}}}",
+                "{services: {a: {extends: {file: PATH, service: b}}}}",
+                "{services: {a: {image: x, secrets: [s]}}, secrets: {s: {file: PATH}}}",
+                "{services: {a: {image: x, configs: [s]}}, configs: {s: {file: PATH}}}"
+            })
+    void readsNoFileOfTheNode(String compose) throws IOException {
+        Path token = Files.writeString(node.resolve("token"), "A=secret");
+        for (String path : List.of(token.toString(), "../../../token", "~/token")) {
+            String message = assertThrows(ClusterException.class, () -> convert(compose.replace("PATH", path), file(".env", "HOME=" + node)))
+                    .getMessage();
+            assertTrue(message.contains("outside the project's directory"), message);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"../../x", "/x", "a//b", "", "a/./b", "a\0b", "compose.yaml", "compose.yaml/x"})
+    void refusesAPathThatIsNotANewFileOfTheProject(String path) {
+        assertEquals(
+                ErrorCode.USAGE,
+                assertThrows(ClusterException.class, () -> convert("{services: {a: {image: x}}}", file(path, "")))
+                        .code());
+        assertArrayEquals(new String[0], node.resolve("tmp").toFile().list());
+    }
+
+    @Test
+    void namesTheCommandLineForWhatNeedsTheUsersMachine() {
+        for (String service : List.of("build: .", "image: x, volumes: ['./data:/data']")) {
+            String message = assertThrows(ClusterException.class, () -> convert("{services: {a: {" + service + "}}}"))
+                    .getMessage();
+            assertTrue(message.contains("'stardust deploy'"), message);
+        }
+    }
+}
