@@ -3,6 +3,7 @@ package dev.stardust.ops.api;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.TlsStage;
 import java.nio.ByteBuffer;
+import javax.net.ssl.SSLContext;
 import org.eclipse.jetty.http.HttpVersion;
 import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.io.EndPoint;
@@ -26,6 +27,7 @@ import org.eclipse.jetty.util.ssl.SslContextFactory;
 final class OptionalTls extends AbstractConnectionFactory implements ConnectionFactory.Detecting {
 
     private final Door door;
+    private SSLContext served;
     private SslConnectionFactory tls;
 
     private OptionalTls(Door door) {
@@ -54,13 +56,16 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
 
     @Override
     public synchronized Connection newConnection(Connector connector, EndPoint endPoint) {
-        if (tls == null) {
+        // The node gets a new context at each stage of the switch to TLS, and only the last one follows a rotation.
+        SSLContext current = door.tls().orElseThrow();
+        if (!current.equals(served)) {
             SslContextFactory.Server contexts = new SslContextFactory.Server();
-            contexts.setSslContext(door.tls().orElseThrow());
+            contexts.setSslContext(current);
             contexts.setIncludeProtocols(Credentials.PROTOCOL);
             contexts.setWantClientAuth(true); // Other nodes present their host keys.
             tls = new SslConnectionFactory(contexts, HttpVersion.HTTP_1_1.asString());
             LifeCycle.start(tls);
+            served = current;
         }
         return tls.newConnection(connector, endPoint);
     }

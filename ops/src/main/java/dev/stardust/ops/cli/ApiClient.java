@@ -1,8 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.net.InetSocketAddress;
-import java.util.Optional;
-import java.net.Socket;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
@@ -17,13 +14,18 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
+import java.security.cert.CertPathBuilderException;
+import java.security.cert.CertPathValidatorException;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -287,9 +289,7 @@ public final class ApiClient {
         } catch (SSLException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "the TLS handshake with the node at " + address + " failed (" + e.getMessage()
-                            + "): the node does not use TLS, or the authority.pem next to your token file belongs to"
-                            + " another cluster. After a rotation of the CA, run 'stardust login' again",
+                    "the TLS handshake with the node at " + address + " failed" + explanation(e),
                     e,
                     ErrorDetail.Kind.TLS_HANDSHAKE.detail());
         } catch (UnknownHostException e) {
@@ -393,5 +393,17 @@ public final class ApiClient {
             socket.close();
             throw e;
         }
+    }
+
+    private static String explanation(SSLException failure) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof CertPathBuilderException || cause instanceof CertPathValidatorException) {
+                return ": this machine does not trust the node's certificate. The node belongs to another cluster, a"
+                        + " clock is wrong, or the cluster's CA was rotated twice or over 30 days ago. Run 'stardust"
+                        + " login' again, or copy a node's authority.pem next to your token file";
+            }
+        }
+        return " (" + failure.getMessage() + "): the node does not use TLS, or the authority.pem next to your token"
+                + " file belongs to another cluster. After a rotation of the CA, run 'stardust login' again";
     }
 }

@@ -60,7 +60,7 @@ abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
 
         @Override
         String outcome(Clusters.Rotated rotated) {
-            return "the cluster has a new certificate authority. Copy authority.pem to curl, Prometheus and similar clients now. For stardust on other machines, run within 30 days:\n  stardust login HOST --fingerprint "
+            return "the cluster has a new certificate authority. Copy authority.pem to curl, Prometheus and similar clients now. For stardust on other machines, run within 30 days, and before the next rotation:\n  stardust login HOST --fingerprint "
                     + rotated.fingerprint();
         }
     }

@@ -10,10 +10,12 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.HostKey;
 import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Settings;
@@ -142,6 +144,38 @@ class StrictCertificatesTest {
             assertAnswers(port, Trust.of(Files.writeString(dir.resolve("first.pem"), first.publicText())));
         }
         assertEquals(second.fingerprint(), restarted.authority().fingerprint());
+    }
+
+    @Test
+    void aNodeThatSwitchedToTlsWhileRunningServesEachNewAuthority() throws IOException {
+        Settings settings = settings("switched");
+        NodeKeys keys = new NodeKeys(settings, "token");
+        Path file = settings.data().resolve(TokenFile.AUTHORITY);
+        Authority first = Authority.make("first", Instant.now());
+        int port = LocalCluster.freePortBase(1);
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
+            api.start("127.0.0.1", port);
+            keys.adopt(first, TlsStage.ACCEPTS);
+            assertAnswers(port, Trust.of(file));
+            keys.adopt(first);
+            Path original = Files.copy(file, dir.resolve("original.pem"));
+
+            for (int serial = 1; serial <= 2; serial++) {
+                Path previous = Files.copy(file, dir.resolve("before-" + serial + ".pem"));
+                Authority next = Authority.make("rotation " + serial, Instant.now());
+                keys.rotate(new CredentialsEntry(
+                        serial,
+                        "token",
+                        next.secretText(),
+                        keys.authority().crossSign(next, Instant.now(), Duration.ofDays(1))));
+                connectStrictly(port, file);
+                assertAnswers(port, Trust.of(previous));
+            }
+
+            String message = assertThrows(CliException.class, () -> assertAnswers(port, Trust.of(original)))
+                    .getMessage();
+            assertTrue(message.contains("rotated twice") && !message.contains("PKIX"), message);
+        }
     }
 
     /** Returns an authority as older versions created it: without key identifiers. */
