@@ -1,12 +1,12 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.oci.Registries;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
@@ -152,7 +152,8 @@ final class RequestRights {
         if (operation.path().contains("{upload}")) {
             uploads.requireId(caller, call.word("upload"));
         }
-        requireNames(caller, call.body(), picture);
+        requireNames(caller, call.body());
+        requireSources(call, picture);
         requireNoHostAccess(call, picture);
         return new Call<>(operation.request().cast(confined(caller, call.body())), call.words(), call.job(), caller);
     }
@@ -160,7 +161,7 @@ final class RequestRights {
     /** Fails if the path names an object of somebody else. */
     private static boolean namesOwnObject(Operation<?, ?> operation, Call<?> call, Picture picture) {
         if (operation.path().contains("{snapshot}")) {
-            SpecRights.requireSource(call.caller(), picture, call.word("snapshot"));
+            SpecRights.requireOwned(call.caller(), picture, call.word("snapshot"));
             return true;
         }
         List<String> named = OWNED.keySet().stream()
@@ -170,18 +171,11 @@ final class RequestRights {
         return !named.isEmpty();
     }
 
-    private static void requireNames(Caller caller, Object body, Picture picture) {
+    private static void requireNames(Caller caller, Object body) {
         if (body instanceof Snapshots.Create create) {
             Stream.of(create.name(), create.withMemory()).forEach(name -> caller.requireCovered("snapshot name", name));
-        } else if (body instanceof Snapshots.Restore restore) {
-            SpecRights.requireSource(caller, picture, restore.snapshot());
-        } else if (body instanceof Snapshots.Compared compared) {
-            SpecRights.requireSource(caller, picture, compared.with());
-        } else if (body instanceof Snapshots.Clone clone) {
-            SpecRights.requireSource(caller, picture, clone.of());
         } else if (body instanceof Images.Save save) {
             caller.requireCovered("base name", save.name());
-            caller.requireCovered("VM", save.vm());
         } else if (body instanceof Named tag) {
             caller.requireCovered("image name", tag.name());
         } else if (body instanceof Images.Commit commit) {
@@ -204,6 +198,29 @@ final class RequestRights {
                         "must name the snapshot: add --name with a name that starts with '" + caller.prefix() + "'");
             }
             caller.requireCovered("snapshot name", bundle.name());
+        }
+    }
+
+    /** Checks the VMs and snapshots whose memory or disks the request reads. */
+    private static void requireSources(Call<?> call, Picture picture) {
+        Caller caller = call.caller();
+        Object body = call.body();
+        if (body instanceof Snapshots.Restore restore) {
+            SpecRights.requireSource(caller, picture, restore.snapshot());
+            SpecRights.requireSourceVm(caller, picture, call.word("vm")); // A restore can keep the VM's disks.
+        } else if (body instanceof Snapshots.Compared compared) {
+            SpecRights.requireSource(caller, picture, call.word("snapshot"));
+            SpecRights.requireSource(caller, picture, compared.with());
+            picture.find(Kind.SNAPSHOTS, call.word("snapshot"))
+                    .filter(snapshot -> compared.with() == null)
+                    .ifPresent(snapshot -> SpecRights.requireSourceVm(
+                            caller, picture, snapshot.spec().name()));
+        } else if (body instanceof Snapshots.Clone clone) {
+            SpecRights.requireCloneSource(caller, picture, clone.of());
+        } else if (body instanceof Images.Save save) {
+            SpecRights.requireSourceVm(caller, picture, save.vm());
+        } else if (body instanceof Images.Commit) {
+            SpecRights.requireSourceVm(caller, picture, call.word("vm"));
         }
     }
 

@@ -6,6 +6,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SecretReferences;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.Boot;
@@ -39,23 +40,65 @@ public final class SpecRights {
                 missing(caller, after).filter(Predicate.not(had::contains)));
     }
 
-    /** Whoever controls a guest has its access to the host. */
+    /** Whoever controls a guest has its access to the host, and its volumes, secrets and networks. */
     static void requireControl(Caller caller, ResolvedSpec vm) {
-        refuse(caller, "cannot act inside VM " + vm.name(), missingGrants(caller, vm));
+        refuse(caller, "cannot act inside VM " + vm.name(), missing(caller, vm));
     }
 
     static boolean mayControl(Caller caller, ResolvedSpec vm) {
-        return caller.covers(vm.name()) && missingGrants(caller, vm).findAny().isEmpty();
+        return caller.covers(vm.name()) && missing(caller, vm).findAny().isEmpty();
     }
 
-    /** Fails unless the caller may use this snapshot, base or VM as a source. A snapshot also belongs to the owner of its VM. */
-    public static void requireSource(Caller caller, Picture picture, String name) {
+    /** Fails unless the caller owns this snapshot, base or VM. A snapshot also belongs to the owner of its VM. */
+    static void requireOwned(Caller caller, Picture picture, String name) {
         if (name != null
                 && picture.find(Kind.SNAPSHOTS, name)
                         .filter(snapshot -> caller.covers(snapshot.spec().name()))
                         .isEmpty()) {
             caller.requireCovered("snapshot, base or VM", name);
         }
+    }
+
+    /** Fails unless the caller may read the content of this snapshot or base, which may be null. */
+    public static void requireSource(Caller caller, Picture picture, String name) {
+        if (name == null) {
+            return;
+        }
+        requireOwned(caller, picture, name);
+        // The names in a bundle refer to no object of this cluster.
+        picture.find(Kind.SNAPSHOTS, name)
+                .filter(snapshot -> !snapshot.has(SnapshotEntry.IMPORTED))
+                .ifPresent(snapshot -> requireContent(caller, "snapshot " + name, snapshot.spec()));
+        picture.find(Kind.BASES, name)
+                .map(base -> ResolvedSpec.builder()
+                        .name(name)
+                        .boot(base.boot())
+                        .workload(base.workload())
+                        .build())
+                .ifPresent(base -> requireContent(caller, "base " + name, base));
+    }
+
+    /** Fails unless the caller may read the content of this snapshot, or else of the VM of that name. */
+    public static void requireCloneSource(Caller caller, Picture picture, String name) {
+        if (picture.find(Kind.SNAPSHOTS, name).isPresent()) {
+            requireSource(caller, picture, name);
+        } else {
+            requireSourceVm(caller, picture, name);
+        }
+    }
+
+    /** Fails unless the caller may read the memory and the disks of this VM. */
+    static void requireSourceVm(Caller caller, Picture picture, String name) {
+        caller.requireCovered("VM", name);
+        picture.find(Kind.VMS, name).ifPresent(vm -> requireContent(caller, "VM " + name, vm.spec()));
+    }
+
+    /** Memory and disks can hold whatever the guest could read, even if a copy gets other settings. */
+    private static void requireContent(Caller caller, String source, ResolvedSpec vm) {
+        refuse(
+                caller,
+                "cannot use the content of " + source,
+                Stream.concat(missingPaths(caller, vm), foreignData(caller, vm)));
     }
 
     private static void refuse(Caller caller, String what, Stream<String> missing) {
@@ -67,20 +110,17 @@ public final class SpecRights {
     }
 
     private static Stream<String> missing(Caller caller, ResolvedSpec vm) {
-        Stream<String> foreign = Stream.of(
-                        outside(caller, "volume", vm.extras().volumes().stream().map(VolumeMount::name)),
-                        outside(
-                                caller,
-                                "secret",
-                                SecretReferences.usesOf(vm).stream().map(SecretUse::secret)),
-                        outside(
-                                caller,
-                                "network",
-                                vm.networks().stream()
-                                        .filter(nic -> nic.cluster() != null)
-                                        .flatMap(nic -> nic.cluster().networks().stream())))
+        Stream<String> networks = vm.networks().stream()
+                .filter(nic -> nic.cluster() != null)
+                .flatMap(nic -> nic.cluster().networks().stream());
+        return Stream.of(missingGrants(caller, vm), foreignData(caller, vm), outside(caller, "network", networks))
                 .flatMap(each -> each);
-        return Stream.concat(missingGrants(caller, vm), foreign);
+    }
+
+    private static Stream<String> foreignData(Caller caller, ResolvedSpec vm) {
+        return Stream.concat(
+                outside(caller, "volume", vm.extras().volumes().stream().map(VolumeMount::name)),
+                outside(caller, "secret", SecretReferences.usesOf(vm).stream().map(SecretUse::secret)));
     }
 
     private static Stream<String> outside(Caller caller, String kind, Stream<String> names) {
@@ -93,10 +133,7 @@ public final class SpecRights {
             return Stream.empty();
         }
         Grants grants = caller.grants();
-        List<String> missing = new ArrayList<>();
-        hostPaths(vm)
-                .filter(path -> !grants.directories().contains(path.replaceFirst("(?<=.)/+$", "")))
-                .forEach(path -> missing.add("the host path " + path + " (--allow-dir)"));
+        List<String> missing = new ArrayList<>(missingPaths(caller, vm).toList());
         for (ResolvedSpec.Nic nic : vm.networks()) {
             if (nic.usesNat() && !grants.nat()) {
                 missing.add("NAT, which reaches the host (--allow-nat)");
@@ -118,6 +155,25 @@ public final class SpecRights {
             missing.add("vsock (only for administrators)");
         }
         return missing.stream();
+    }
+
+    /** Fails unless the caller's VMs may share this directory of a host. */
+    static void requireDirectory(Caller caller, String path) {
+        if (!mayUse(caller, path)) {
+            throw caller.forbidden("cannot share the directory " + path.replaceAll("\\p{Cntrl}", "?")
+                    + ". Ask an administrator for a token with --allow-dir for exactly this path, or use a volume"
+                    + " ('-v NAME:/path') and 'stardust cp'");
+        }
+    }
+
+    private static boolean mayUse(Caller caller, String path) {
+        return caller.isAdministrator() || caller.grants().directories().contains(path.replaceFirst("(?<=.)/+$", ""));
+    }
+
+    private static Stream<String> missingPaths(Caller caller, ResolvedSpec vm) {
+        return hostPaths(vm)
+                .filter(path -> !mayUse(caller, path))
+                .map(path -> "the host path " + path + " (--allow-dir)");
     }
 
     private static Stream<String> hostPaths(ResolvedSpec vm) {

@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -129,6 +130,7 @@ public final class BundleReader {
                     .spec(vm.importedWith(keys))
                     .made(vm.made())
                     .policy(vm.policy())
+                    .marks(Set.of(SnapshotEntry.IMPORTED))
                     .build();
         }
     }

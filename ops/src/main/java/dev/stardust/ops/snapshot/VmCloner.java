@@ -2,6 +2,7 @@ package dev.stardust.ops.snapshot;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.access.SpecRights;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.CopyNetworks;
 import dev.stardust.ops.deployment.VmStarter;
@@ -34,6 +35,8 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
         Names.requireCloneNames(request.names());
         return member.catalog().current().thenCompose(picture -> {
             String host = request.host() == null ? "" : picture.hostName(picture.hostNamed(request.host()));
+            // The state that admitted the request may have lacked a new snapshot.
+            SpecRights.requireCloneSource(job.caller(), picture, request.of());
             VmRestorer.requireSnapshotSupport(picture);
             request.names().forEach(name -> requireFree(picture, name));
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());

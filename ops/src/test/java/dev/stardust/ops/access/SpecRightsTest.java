@@ -1,16 +1,29 @@
 package dev.stardust.ops.access;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.Role;
+import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.snapshot.RecordFields;
+import dev.stardust.vm.catalog.BaseEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.TokenEntry;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
@@ -20,6 +33,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -82,9 +96,7 @@ class SpecRightsTest {
     }
 
     private static void assertRefused(Caller caller, ResolvedSpec vm, String reason) {
-        String message = assertThrows(ClusterException.class, () -> SpecRights.require(caller, vm), reason)
-                .getMessage();
-        assertTrue(message.contains(reason), message);
+        assertForbidden(() -> SpecRights.require(caller, vm), reason);
     }
 
     @Test
@@ -156,6 +168,7 @@ class SpecRightsTest {
         for (String fields : List.of("networks: [{}]", "ports: ['80:80']", "networks: [{ports: ['80:80']}]")) {
             ResolvedSpec vm = vm(fields, caller.defaultNetwork());
             SpecRights.require(caller, vm);
+            SpecRights.requireControl(caller, vm);
             assertEquals(
                     List.of("own-default"), vm.clusterInterface().orElseThrow().networks());
         }
@@ -174,6 +187,74 @@ class SpecRightsTest {
         assertThrows(ClusterException.class, () -> SpecRights.requireControl(caller, nat));
     }
 
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            image: a, volumes: [{name: other, path: /a}]      | volume other  | false
+            image: a, env: {A: {secret: other}}               | secret other  | false
+            image: a, volumes: [{folder: /etc, path: /a}]     | --allow-dir   | false
+            networks: [{type: cluster, name: other}]          | network other | true
+            """)
+    void aVmWithForeignObjectsCannotBeEnteredAndItsDataCannotBeCopied(String fields, String reason, boolean copyable) {
+        Caller caller = operator("own", ALL);
+        ResolvedSpec vm = vm(fields, null);
+        Picture picture = pictureOf(vm);
+
+        assertForbidden(() -> SpecRights.requireControl(caller, vm), reason);
+        assertEquals("", WorkerGroups.of(vm, List.of(token(Role.OPERATOR, "own", ALL))));
+        for (Executable copy : List.<Executable>of(
+                admit(caller, picture, Snapshots.CLONE, new Snapshots.Clone("own", List.of("own-2"), null)),
+                admit(caller, picture, Snapshots.CLONE, new Snapshots.Clone("saved", List.of("own-2"), null)),
+                admit(caller, picture, Snapshots.RESTORE, new Snapshots.Restore("saved", false)),
+                admit(caller, picture, Snapshots.DIFF, new Snapshots.Compared(null)),
+                admit(caller, picture, Snapshots.DIFF, new Snapshots.Compared("saved")),
+                admit(caller, picture, Images.COMMIT, new Images.Commit("own-image", null, false)),
+                admit(caller, picture, Images.SAVE_BASE, new Images.Save("own-base", "own", "ready")),
+                () -> SpecRights.requireSource(caller, picture, "saved"))) {
+            if (copyable) {
+                assertDoesNotThrow(copy);
+            } else {
+                assertForbidden(copy, reason);
+            }
+        }
+        assertDoesNotThrow(admit(caller, picture, Snapshots.REMOVE, null));
+        SpecRights.requireSource(caller, picture, "own-imported");
+        SpecRights.requireSource(Caller.ADMINISTRATOR, picture, "saved");
+    }
+
+    @Test
+    void aBaseWithAForeignSecretCannotBeCopied() {
+        Picture picture = pictureOf(vm("image: a, env: {A: {secret: other}}", null));
+
+        assertForbidden(() -> SpecRights.requireSource(operator("own", ALL), picture, "own-base"), "secret other");
+        SpecRights.requireSource(operator("o", ALL), picture, "own-base");
+    }
+
+    private static Picture pictureOf(ResolvedSpec vm) {
+        SnapshotEntry.Builder snapshot = SnapshotEntry.builder().spec(vm).made("");
+        List<Op> ops = List.of(
+                Kind.VMS.put(vm.name(), new VmEntry(vm, "", "", null, null)),
+                Kind.BASES.put("own-base", BaseEntry.of(vm)),
+                Kind.SNAPSHOTS.put("saved", snapshot.build()),
+                Kind.SNAPSHOTS.put(
+                        "own-imported",
+                        snapshot.marks(Set.of(SnapshotEntry.IMPORTED)).build()));
+        return Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("t", List.of(), ops)).state());
+    }
+
+    private static <Q> Executable admit(Caller caller, Picture picture, Operation<Q, ?> operation, Q body) {
+        Call<Q> call = new Call<>(body, Map.of("vm", List.of("own"), "snapshot", List.of("saved")), null, caller);
+        return () -> new RequestRights(null).admitted(operation, call, picture);
+    }
+
+    private static void assertForbidden(Executable request, String reason) {
+        String message = assertThrows(ClusterException.class, request, reason).getMessage();
+        assertTrue(message.contains(reason), message);
+    }
+
     @Test
     void vmsShareAWorkerOnlyIfTheSameOperatorsMayActInThem() {
         List<TokenEntry> tokens = List.of(
@@ -185,7 +266,7 @@ class SpecRightsTest {
         ResolvedSpec plain = vm("networks: []", null);
         List<ResolvedSpec> vms = List.of(
                 plain.named("shop-1"),
-                vm("networks: [nat]", null).named("shop-2"),
+                vm("networks: [{type: nat}]", null).named("shop-2"),
                 plain.named("shop-db"),
                 plain.named("blog-1"),
                 plain.named("mail"));

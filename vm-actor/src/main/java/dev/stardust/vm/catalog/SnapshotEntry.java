@@ -32,7 +32,8 @@ import java.util.stream.Stream;
  * @param pausedUs how long the guest was paused
  * @param scheduled true if the VM's snapshot schedule created it and may remove it, otherwise null
  * @param part set for a partial snapshot, whose disk ids only serve to detect later disk changes; otherwise null
- * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC}, {@link #BACKUP} and {@link #UNFLUSHED}; null for none
+ * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC}, {@link #BACKUP}, {@link #IMPORTED} and
+ *     {@link #UNFLUSHED}; null for none
  * @param revision the revision of its deployment that the VM ran, or null
  * @param copiedBytes the bytes of memory that were copied and hashed, or null
  * @param devices the reports of the devices, if a snapshot of the disks includes them; otherwise null
@@ -63,6 +64,9 @@ public record SnapshotEntry(
 
     /** Marks a snapshot that stands for a VM in a cluster backup. The backup restores the VM's volumes separately. */
     public static final String BACKUP = "backup";
+
+    /** The mark of a snapshot that came from a bundle. Internal: not part of the supported API. */
+    public static final String IMPORTED = "imported";
 
     public SnapshotEntry {
         marks = marks == null || marks.isEmpty() ? null : Collections.unmodifiableSet(new TreeSet<>(marks));
