@@ -17,8 +17,15 @@ final class OwnUploads {
 
     private final Map<String, Owner> byId = new LinkedHashMap<>();
 
-    /** Returns a request that the node cannot serve from its own disk, and that resumes no upload of another token. */
+    /**
+     * Returns a request that the node cannot serve from its own disk, and that resumes no upload of another token. The
+     * caller may only ask whether the node sees a directory that its VMs may share.
+     */
     static Uploads.File confined(Caller caller, Uploads.File file) {
+        if (file.file().equals(Uploads.File.SHARED_DIRECTORY) && file.path() != null) {
+            SpecRights.requireDirectory(caller, file.path());
+            return new Uploads.File(file.file(), file.path(), file.mark(), null, 0);
+        }
         return new Uploads.File(
                 file.file(),
                 null,
@@ -28,6 +35,9 @@ final class OwnUploads {
     }
 
     synchronized void add(Caller caller, Uploads.State upload) {
+        if (upload.upload() == null) {
+            return; // The path is the host's own, which the caller may share but not import.
+        }
         byId.remove(upload.upload());
         byId.put(upload.upload(), new Owner(caller.id(), upload.path()));
         if (byId.size() > MAX_KNOWN) {

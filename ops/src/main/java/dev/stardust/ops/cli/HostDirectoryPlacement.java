@@ -73,7 +73,9 @@ final class HostDirectoryPlacement {
         try {
             return RetryPolicy.IMMEDIATE.await(() -> {
                 Uploads.State found = client.ask(
-                        Uploads.BEGIN, new Uploads.File("folder", folder.toString(), FileMark.of(folder), null, 0));
+                        Uploads.BEGIN,
+                        new Uploads.File(
+                                Uploads.File.SHARED_DIRECTORY, folder.toString(), FileMark.of(folder), null, 0));
                 if (found.upload() == null) {
                     return true;
                 }

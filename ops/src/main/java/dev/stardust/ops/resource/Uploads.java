@@ -54,7 +54,13 @@ public final class Uploads {
      * @param image the name that the imported image will get; the request fails at once if it is taken
      * @param dataBytes the total number of bytes to send, or 0 if unknown
      */
-    public record File(@Needed String file, String path, @Needed String mark, String image, long dataBytes) {}
+    public record File(@Needed String file, String path, @Needed String mark, String image, long dataBytes) {
+        /**
+         * The file name of a request that only asks whether the node sees a directory that a VM is to share. Internal: not
+         * part of the supported API.
+         */
+        public static final String SHARED_DIRECTORY = "(shared directory)";
+    }
 
     /** A part of a file that is downloaded from a node. */
     public record Part(byte[] data) {}

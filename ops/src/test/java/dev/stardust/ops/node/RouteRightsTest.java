@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.Grants;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.demo.LocalCluster;
@@ -274,6 +275,26 @@ class RouteRightsTest {
                 FORBIDDEN,
                 send(port, "POST", "/images", request.apply(upload.path("path").asText()), TOKENS.get("limited"))
                         .statusCode());
+    }
+
+    @Test
+    void anOperatorFindsItsGrantedDirectoryOnTheNodeButCannotImportIt() throws IOException {
+        Path shared = Files.createDirectory(folder.resolve("granted"));
+        Grants grants = new Grants(List.of(shared.toString()), null, null, null, false, false);
+        String token = await(node.ask(Tokens.CREATE, new Tokens.Create("sharing", "operator", null, null, grants)))
+                .token();
+        String probe = Api.JSON.writeValueAsString(
+                new Uploads.File(Uploads.File.SHARED_DIRECTORY, shared.toString(), FileMark.of(shared), null, 0));
+
+        assertEquals(
+                new Uploads.State(null, 0, shared.toString()),
+                Api.JSON.readValue(
+                        send(port + 1, "POST", "/uploads", probe, token).body(), Uploads.State.class));
+        String image = Api.JSON.writeValueAsString(new Images.Import("own", shared.toString(), null));
+        assertEquals(FORBIDDEN, send(port, "POST", "/images", image, token).statusCode());
+        assertTrue(send(port + 1, "POST", "/uploads", probe, TOKENS.get("operator"))
+                .body()
+                .contains("--allow-dir"));
     }
 
     @Test
