@@ -73,8 +73,8 @@ final class ImageBuildCommand {
 
         @Override
         public final Integer call() throws IOException {
-            String image = name == null ? usualName : name;
             ApiClient client = node.client();
+            String image = name == null ? TokenCommand.withPrefix(client, usualName) : name;
             requireNew(client, image);
             if (kernel != null) {
                 requireKernel(client);

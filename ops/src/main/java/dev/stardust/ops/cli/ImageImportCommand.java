@@ -97,7 +97,9 @@ final class ImageImportCommand implements Callable<Integer> {
     private String nameOf(Path named) {
         String plain =
                 named.toAbsolutePath().normalize().getFileName().toString().replaceFirst(ENDING, "");
-        return store.isGiven() ? plain : IsoImport.nameOf(Path.of(plain.isEmpty() ? "image" : plain));
+        return store.isGiven()
+                ? plain
+                : TokenCommand.withPrefix(node.client(), IsoImport.nameOf(Path.of(plain.isEmpty() ? "image" : plain)));
     }
 
     private JsonNode importHere(String image, boolean stdin) throws IOException {

@@ -71,7 +71,8 @@ final class ImageLoadCommand implements Callable<Integer> {
                         archive + " does not contain a named image: import it with 'stardust image import --name NAME "
                                 + archive + "'"));
         ApiClient client = node.client();
-        String name = ImagePull.seek(client, reference, true).name();
+        String name = TokenCommand.withPrefix(
+                client, ImagePull.seek(client, reference, true).name());
         replace(client, archive, name);
         spec.commandLine().getOut().println("Loaded image: " + name);
         spec.commandLine().getOut().flush();

@@ -75,7 +75,9 @@ final class ImagePullCommand implements Callable<Integer> {
         CliContext.current().requirePlainJvm(); // A credential helper may use the terminal.
         ApiClient client = node.client();
         Sought sought = ImagePull.seek(client, word, true);
-        String image = name != null ? name : sought.image() != null ? sought.image() : sought.name();
+        String image = name != null
+                ? name
+                : TokenCommand.withPrefix(client, sought.image() != null ? sought.image() : sought.name());
         JsonNode pulled = ImagePull.byNode(client, sought, image, plainHttp, boot.isGiven() ? boot.json() : Map.of());
         output.print(spec.commandLine().getOut(), pulled, out -> ImageImport.show(out, image, pulled));
         return 0;
