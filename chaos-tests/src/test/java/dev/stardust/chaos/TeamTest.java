@@ -189,6 +189,13 @@ class TeamTest {
         Cli user = remote();
         user.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
         user.fed(
+                        Files.writeString(nodes.folder().resolve("wrong"), "wrong"),
+                        "login",
+                        address,
+                        "--fingerprint",
+                        created.path("fingerprint").asText())
+                .refused(6, "the token is wrong or incomplete");
+        user.fed(
                         token,
                         "login",
                         address,

@@ -23,6 +23,11 @@ final class DataOption {
 
     /** Returns a command, such as {@code stardust up}, for the same data directory. */
     String command(String name) {
-        return "stardust " + name + (data == null ? "" : " --data " + ShellText.quote(data.toAbsolutePath()));
+        return command(name, data);
+    }
+
+    /** @param directory null for the default */
+    static String command(String name, Path directory) {
+        return "stardust " + name + (directory == null ? "" : " --data " + ShellText.quote(directory.toAbsolutePath()));
     }
 }

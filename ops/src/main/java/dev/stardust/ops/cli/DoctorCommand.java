@@ -1,20 +1,20 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Operation;
-import dev.stardust.ops.status.StatusChecks;
-import dev.stardust.ops.status.ClusterChecks;
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.ops.setup.NodeConfig;
 import dev.stardust.ops.setup.ShellText;
+import dev.stardust.ops.status.ClusterChecks;
+import dev.stardust.ops.status.StatusChecks;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -66,19 +66,41 @@ final class DoctorCommand implements Callable<Integer> {
 
     private final List<Row> rows = new ArrayList<>();
     private int bootTimeoutS;
+    private boolean selectsNode;
 
     @Override
     public Integer call() throws IOException {
         bootTimeoutS = Units.seconds("--boot-timeout", bootTimeout);
-        if (!HostSystem.IS_LINUX
+        selectsNode = !HostSystem.IS_LINUX
                 || node.hasOptions()
-                || (!data.isGiven() && CliContext.current().variable("STARDUST_NODE") != null)) {
+                || (!data.isGiven() && CliContext.current().variable("STARDUST_NODE") != null);
+        if (selectsNode) {
             checkNode(node, "stardust doctor  # on the node's host, without --node and $STARDUST_NODE");
         } else {
             checkThisMachine(new BackgroundNode(data.path()));
         }
         output.print(spec.commandLine().getOut(), rows, this::show);
         return count("error") == 0 ? 0 : CliException.REFUSED;
+    }
+
+    private String command(String name) {
+        return command(name, data, selectsNode ? node : null);
+    }
+
+    /**
+     * Returns a command for the checked node. It names the data directory, because a fix may run under sudo or in another
+     * shell, without the variables of this command.
+     *
+     * @param selected the options that select the node by its address, or null if the data directory selects it
+     */
+    static String command(String name, DataOption data, NodeOptions selected) {
+        if (selected != null && !data.isGiven()) {
+            return selected.dataDirectory()
+                    .map(directory -> DataOption.command(name, directory))
+                    .orElse("stardust " + name + " --data DATA_DIRECTORY");
+        }
+        boolean chosen = data.isGiven() || CliContext.current().variable("STARDUST_DATA") != null;
+        return DataOption.command(name, chosen ? data.path() : null);
     }
 
     private void checkThisMachine(BackgroundNode local) throws IOException {
@@ -102,7 +124,7 @@ final class DoctorCommand implements Callable<Integer> {
                     Finding.warning(
                             "node",
                             "no node is running, so the cluster and the Linux boots are not checked",
-                            sudo + data.command("up")));
+                            sudo + command("up")));
         } else if (local.isService() && !Files.isReadable(config.tokenFile())) {
             add(
                     THIS_MACHINE,
@@ -113,7 +135,7 @@ final class DoctorCommand implements Callable<Integer> {
             return;
         } else if (checkNode(
                 new NodeOptions(config.address(), config.tokenFile()),
-                sudo + data.command("down") + " && " + sudo + data.command("up"))) {
+                sudo + command("down") + " && " + sudo + command("up"))) {
             return;
         }
         HostChecks.outsideNode(config, stopped).forEach(finding -> add(THIS_MACHINE, finding));
@@ -135,7 +157,7 @@ final class DoctorCommand implements Callable<Integer> {
         }
         RemoteHostChecks.ofHost(() -> client.ask(Checks.HOST, null)).forEach(finding -> add(self.name(), finding));
         if (self.state().equals("standby")) {
-            add(self.name(), Finding.error("node", "the node is in no cluster", data.command("up")));
+            add(self.name(), Finding.error("node", "the node is in no cluster", command("up")));
             return true;
         }
         try {
@@ -153,7 +175,7 @@ final class DoctorCommand implements Callable<Integer> {
         Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
         if (!noBoot && self.hypervisors() != null && !cluster.leader().equals(Nodes.NO_LEADER)) {
             CliContext.current().err().println("Booting Linux on each hypervisor of " + self.name());
-            new BootCheck(client, self, bootTimeoutS, data.command("up"))
+            new BootCheck(client, self, bootTimeoutS, command("up"))
                     .run()
                     .forEach(finding -> add(self.name(), finding));
         }
@@ -161,13 +183,14 @@ final class DoctorCommand implements Callable<Integer> {
             if (!host.state().equals("alive")) {
                 add(host.name(), ClusterChecks.absent(host));
             } else if (!host.id().equals(self.id())) {
-                RemoteHostChecks.ofHost(() -> options.at(host.address()).client().ask(Checks.HOST, null))
+                RemoteHostChecks.ofHost(
+                                () -> options.at(host.address()).client().ask(Checks.HOST, null))
                         .forEach(finding -> add(host.name(), finding));
             }
         }
         ClusterChecks.ofCluster(cluster).forEach(finding -> add("", finding));
         if (!cluster.leader().equals(Nodes.NO_LEADER)) {
-            StatusChecks.all(requestsOf(client), data.command("up")).forEach(finding -> add("", finding));
+            StatusChecks.all(requestsOf(client), command("up")).forEach(finding -> add("", finding));
             NetworkChecks.run(() -> client.ask(Networks.PROBE, null), this::addToGroup);
         }
     }

@@ -3,6 +3,7 @@ package dev.stardust.ops.cli;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
@@ -65,9 +66,9 @@ final class LoginCommand implements Callable<Integer> {
         Path trial = Files.createTempDirectory("stardust-login-");
         try {
             storeTrust(address, trial);
-            TokenFile.replace(trial.resolve("token"), readToken(directory, address));
-            Tokens.Token self = TokenCommand.requireSupport(
-                    NodeOptions.ofContext(address, trial).client(), "'login'");
+            String token = readToken(directory, address);
+            TokenFile.replace(trial.resolve("token"), token);
+            Tokens.Token self = verify(address, trial, token);
             for (String file : List.of(TokenFile.AUTHORITY, Contexts.OWN_CA, "token")) {
                 if (Files.exists(trial.resolve(file))) {
                     TokenFile.replace(directory.resolve(file), Files.readString(trial.resolve(file)));
@@ -89,6 +90,22 @@ final class LoginCommand implements Callable<Integer> {
                             "warning: STARDUST_NODE, STARDUST_TOKEN_FILE and STARDUST_DATA take precedence over the context: unset them");
         }
         return 0;
+    }
+
+    /** The node's advice for a wrong root token is about token files, which this command does not read. */
+    private static Tokens.Token verify(String address, Path directory, String token) {
+        try {
+            return TokenCommand.requireSupport(
+                    NodeOptions.ofContext(address, directory).client(), "'login'");
+        } catch (CliException e) {
+            if (!e.is(ErrorDetail.Kind.TOKEN_REJECTED)
+                    || NamedToken.parse(token).isPresent()) {
+                throw e;
+            }
+            throw CliException.ofRejectedToken("cannot log in to " + address
+                    + ": the token is wrong or incomplete. Enter the whole token that 'stardust token create' printed,"
+                    + " which starts with 'sdt1.'");
+        }
     }
 
     /** Writes the certificate that verifies the node, unless this machine's own authorities do. */

@@ -94,6 +94,17 @@ final class NodeOptions {
         return node != null || tokenFile != null;
     }
 
+    /** Returns the token file's directory if that is the data directory of the selected node. */
+    Optional<Path> dataDirectory() {
+        Path directory = (tokenFile != null ? tokenFile : defaultTokenFile())
+                .toAbsolutePath()
+                .getParent();
+        String address = (node != null ? node : defaultNode()).replace(HTTPS, "");
+        return Optional.ofNullable(directory)
+                .filter(data -> Files.exists(DataLayout.settings(data))
+                        && NodeAddressFile.read(data).equals(address));
+    }
+
     /** Returns the options for another node of the same cluster. */
     NodeOptions at(String address) {
         return context()

@@ -1,14 +1,20 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.status.ClusterChecks;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.status.ClusterChecks;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Plants a fault for each cluster check of {@code stardust doctor}. */
 class ClusterChecksTest {
@@ -70,6 +76,20 @@ class ClusterChecksTest {
         assertEquals(
                 List.of("copies: stardust up --copy-mibs 64"),
                 cluster("a", 3, 5, new Nodes.Copying("a", 0, "reworded", true)));
+    }
+
+    @Test
+    void aFixNamesTheDataDirectoryOfTheSelectedNode(@TempDir Path data) throws IOException {
+        Files.createFile(DataLayout.settings(data));
+        NodeAddressFile.write(data, "127.0.0.1:7800");
+        Path token = data.resolve("token");
+
+        assertEquals(
+                "stardust up --data " + data,
+                DoctorCommand.command("up", new DataOption(), new NodeOptions("127.0.0.1:7800", token)));
+        assertEquals(
+                "stardust up --data DATA_DIRECTORY",
+                DoctorCommand.command("up", new DataOption(), new NodeOptions("127.0.0.1:7900", token)));
     }
 
     @Test
