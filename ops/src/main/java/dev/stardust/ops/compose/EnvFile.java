@@ -21,7 +21,9 @@ final class EnvFile {
 
     private EnvFile(String file, String text) {
         this.file = file;
-        this.text = text.replace("\r\n", "\n") + "\n";
+        // A lone CR ends a line only in a file that has no other line ends. Elsewhere it is part of a value.
+        String lines = text.replace("\r\n", "\n");
+        this.text = (lines.stripTrailing().contains("\n") ? lines : lines.replace('\r', '\n')) + "\n";
     }
 
     /**

@@ -30,6 +30,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Translates Compose projects, and reads the results as a node does. */
 final class TranslationTest {
@@ -149,6 +151,16 @@ final class TranslationTest {
                                 .mapToObj(i -> "  s" + i + ": *s\n")
                                 .collect(Collectors.joining()),
                 "more than 20000 ports");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"\n", "\r\n", "\r"})
+    void anEnvFileMayHaveAnyLineEnds(String end) throws IOException {
+        write(".env", String.join(end, "# a comment", "A=one", "B='two'", ""));
+
+        assertEquals(
+                Map.of("my-app.a.env.A", "one", "my-app.a.env.B", "two"),
+                values(translate("services: {a: {image: a, environment: [A, B]}}")));
     }
 
     @Test
