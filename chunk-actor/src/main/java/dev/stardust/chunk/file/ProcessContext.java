@@ -65,10 +65,21 @@ public record ProcessContext(Path directory, Map<String, String> environment) {
         return builder.start();
     }
 
-    /** Starts the process in a sandbox, if this host supports that. */
+    /**
+     * Starts the process in a sandbox, if this host supports that.
+     *
+     * @param sandbox null for a program that reads only trusted data
+     * @throws FileNotFoundException if the program is missing or cannot be executed. Other errors are the sandbox's
+     */
     public Process start(ProcessBuilder builder, ToolSandbox sandbox) throws IOException {
-        if (!ToolSandbox.isAvailable()) {
-            return start(builder);
+        if (sandbox == null || !ToolSandbox.isAvailable()) {
+            try {
+                return start(builder);
+            } catch (IOException e) {
+                FileNotFoundException missing = new FileNotFoundException(e.getMessage());
+                missing.initCause(e);
+                throw missing;
+            }
         }
         findProgram(builder);
         return sandbox.start(builder);

@@ -25,7 +25,7 @@ final class RunningTools {
             throws IOException {
         requireNotCancelled();
         OWNERS.keySet().removeIf(process -> !process.isAlive());
-        Process process = sandbox == null ? context.start(builder) : context.start(builder, sandbox);
+        Process process = context.start(builder, sandbox);
         OWNERS.put(process, Thread.currentThread());
         return process;
     }

@@ -164,11 +164,7 @@ public final class Tool {
         addLowerCaseProxies(builder.environment());
         try {
             return RunningTools.start(context, builder, sandbox);
-        } catch (IOException e) {
-            RunningTools.requireNotCancelled();
-            if (sandbox != null && ToolSandbox.isAvailable() && !(e instanceof FileNotFoundException)) {
-                throw e;
-            }
+        } catch (FileNotFoundException e) {
             throw new IOException(
                     command.get(0) + " is needed " + purpose + ": install it (" + HostPackages.install(debianPackage)
                             + ")",

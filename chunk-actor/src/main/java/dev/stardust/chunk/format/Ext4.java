@@ -49,12 +49,11 @@ public final class Ext4 {
     public static void make(Path folder, Path image) throws IOException {
         Size size = new Size();
         Files.walkFileTree(folder, new Sizes(size));
-        createIfMissing(image);
         Tool.run(
                 PACKAGE,
                 "to create a disk image from " + folder,
                 command(folder, image, size, Shape.FITTING),
-                new ToolSandbox().archive(folder).write(image));
+                new ToolSandbox().archive(folder).create(image));
     }
 
     /**
@@ -139,13 +138,6 @@ public final class Ext4 {
         private FileVisitResult add(BasicFileAttributes attributes) {
             size.add(attributes.size(), 0);
             return FileVisitResult.CONTINUE;
-        }
-    }
-
-    /** A sandbox can allow only a file that exists. */
-    static void createIfMissing(Path image) throws IOException {
-        if (Files.notExists(image)) {
-            Files.createFile(image);
         }
     }
 }

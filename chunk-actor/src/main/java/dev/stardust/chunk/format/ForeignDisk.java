@@ -182,7 +182,6 @@ enum ForeignDisk {
             }
             requireComplete(checked);
         }
-        Ext4.createIfMissing(raw);
         // A relative name may look like one of QEMU's protocols.
         String file = image.toAbsolutePath().toString().replace(",", ",,");
         Tool.run(
@@ -198,7 +197,7 @@ enum ForeignDisk {
                         "-S",
                         "4k",
                         raw.toString()),
-                new ToolSandbox().read(image).write(raw),
+                new ToolSandbox().read(image).create(raw),
                 stdin -> {},
                 () -> FreeSpaceReserve.require(raw.getParent()));
     }

@@ -12,6 +12,7 @@ import static dev.stardust.hypervisor.sandbox.SandboxNumbers.CAP_SYS_ADMIN;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -54,6 +55,9 @@ public final class ToolSandbox {
     /** The fcntl(2) commands for descriptors and locks. F_SETOWN could signal other processes. */
     private static final long[] FCNTL = {0, 1, 2, 3, 4, 5, 6, 7, 36, 37, 38, 1030};
 
+    /** Null until the first query. A failed query is repeated, which a static initializer would not allow. */
+    private static volatile Boolean available;
+
     private final Landlock files = new Landlock();
     private final Set<Long> capabilities = new HashSet<>(Set.of(CAP_DAC_OVERRIDE, CAP_DAC_READ_SEARCH));
     private boolean unpacks;
@@ -61,10 +65,13 @@ public final class ToolSandbox {
 
     /** Whether this host can sandbox programs, which needs x86-64, Landlock and glibc 2.34. */
     public static boolean isAvailable() {
-        return HostSystem.IS_LINUX
-                && System.getProperty("os.arch").equals("amd64")
-                && Landlock.abi() > 0
-                && SandboxedProcess.isAvailable();
+        if (available == null) {
+            available = HostSystem.IS_LINUX
+                    && System.getProperty("os.arch").equals("amd64")
+                    && Landlock.abi() > 0
+                    && SandboxedProcess.isAvailable();
+        }
+        return available;
     }
 
     /** Allows reading a file, a block device or a directory tree. Paths must exist when they are named. */
@@ -89,6 +96,14 @@ public final class ToolSandbox {
     public ToolSandbox write(Path path) {
         files.write(path);
         return this;
+    }
+
+    /** Allows writing an output file. It is created if it is missing, because a rule can name only a file that exists. */
+    public ToolSandbox create(Path file) throws IOException {
+        if (Files.notExists(file)) {
+            Files.createFile(file);
+        }
+        return write(file);
     }
 
     /** Allows creating links, and files of every mode and owner, in a directory tree. */

@@ -27,12 +27,8 @@ final class LocalTar implements AutoCloseable {
         List<String> command =
                 Stream.concat(Stream.of("tar"), Stream.of(arguments)).toList();
         try {
-            ProcessBuilder builder = context.builder(command);
-            process = sandbox == null ? context.start(builder) : context.start(builder, sandbox);
-        } catch (IOException e) {
-            if (sandbox != null && ToolSandbox.isAvailable() && !(e instanceof FileNotFoundException)) {
-                throw e;
-            }
+            process = context.start(context.builder(command), sandbox);
+        } catch (FileNotFoundException e) {
             throw new IOException("tar is needed to copy a directory: install it (apt-get install tar)", e);
         }
         errors = new Thread(this::forwardErrors, "tar-errors");

@@ -15,13 +15,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.function.Function;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 @Command(
         name = "secret",
@@ -203,21 +199,18 @@ final class SecretCommand {
             mixinStandardHelpOptions = true,
             description = "Remove secrets that no VM uses.",
             footer = "stardust secret rm db-password")
-    static final class Remove implements Callable<Integer> {
-        @Mixin
-        private NodeOptions node;
-
+    static final class Remove extends EachNameCommand {
         @Parameters(paramLabel = "NAME", arity = "1..*", description = "Names of the secrets.")
         private List<String> names;
 
-        @Spec
-        private CommandSpec spec;
+        @Override
+        List<String> names() {
+            return names;
+        }
 
         @Override
-        public Integer call() {
-            ApiClient client = node.client();
-            return NameLoop.print(
-                    spec, names, name -> client.ask(Secrets.REMOVE, null, name).name());
+        String apply(ApiClient client, String name) {
+            return client.ask(Secrets.REMOVE, null, name).name();
         }
     }
 }

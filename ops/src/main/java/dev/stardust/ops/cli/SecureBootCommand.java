@@ -17,13 +17,9 @@ import java.security.cert.X509Certificate;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 @Command(
         name = "secure-boot",
@@ -162,21 +158,18 @@ final class SecureBootCommand {
                 "Running VMs keep their regions until their next boot."
             },
             footer = "stardust secure-boot untrust 079646974bce")
-    static final class Untrust implements Callable<Integer> {
-        @Mixin
-        private NodeOptions node;
-
+    static final class Untrust extends EachNameCommand {
         @Parameters(arity = "1..*", paramLabel = "ID", description = "Ids from 'stardust secure-boot ls'.")
         private List<String> ids;
 
-        @Spec
-        private CommandSpec spec;
+        @Override
+        List<String> names() {
+            return ids;
+        }
 
         @Override
-        public Integer call() {
-            ApiClient client = node.client();
-            return NameLoop.print(
-                    spec, ids, id -> client.ask(SecureBoot.UNTRUST, null, id).name());
+        String apply(ApiClient client, String id) {
+            return client.ask(SecureBoot.UNTRUST, null, id).name();
         }
     }
 
@@ -188,21 +181,18 @@ final class SecureBootCommand {
                 "Withheld regions return when the VM restarts with a trusted kernel."
             },
             footer = "stardust secure-boot approve cache")
-    static final class Approve implements Callable<Integer> {
-        @Mixin
-        private NodeOptions node;
-
+    static final class Approve extends EachNameCommand {
         @Parameters(arity = "1..*", paramLabel = "VM", description = "VMs to approve.")
         private List<String> vms;
 
-        @Spec
-        private CommandSpec spec;
+        @Override
+        List<String> names() {
+            return vms;
+        }
 
         @Override
-        public Integer call() {
-            ApiClient client = node.client();
-            return NameLoop.print(
-                    spec, vms, vm -> client.ask(SecureBoot.APPROVE, null, vm).name());
+        String apply(ApiClient client, String vm) {
+            return client.ask(SecureBoot.APPROVE, null, vm).name();
         }
     }
 }

@@ -4,14 +4,10 @@ import dev.stardust.cluster.security.Grants;
 import dev.stardust.ops.resource.Tokens;
 import java.io.PrintWriter;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 @Command(
         name = "token",
@@ -193,21 +189,18 @@ final class TokenCommand {
                 "Their sessions and streams end. Their VMs, and the tokens that they have created, stay."
             },
             footer = "stardust token revoke ann")
-    static final class Revoke implements Callable<Integer> {
-        @Mixin
-        private NodeOptions node;
-
+    static final class Revoke extends EachNameCommand {
         @Parameters(paramLabel = "NAME", arity = "1..*", description = "Names of the tokens.")
         private List<String> names;
 
-        @Spec
-        private CommandSpec spec;
+        @Override
+        List<String> names() {
+            return names;
+        }
 
         @Override
-        public Integer call() {
-            ApiClient client = node.client();
-            return NameLoop.print(
-                    spec, names, name -> client.ask(Tokens.REVOKE, null, name).name());
+        String apply(ApiClient client, String name) {
+            return client.ask(Tokens.REVOKE, null, name).name();
         }
     }
 
