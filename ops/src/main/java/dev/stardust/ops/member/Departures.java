@@ -209,7 +209,9 @@ public record Departures(Member member) {
                     ErrorCode.CONFLICT,
                     "cannot remove host " + picture.hostName(host)
                             + ": it is alive. Drain it, then run 'stardust node leave --node " + at.host() + ":"
-                            + at.httpPort() + "'");
+                            + at.httpPort()
+                            + "'. If the host is stolen, block its address on all other hosts, wait until 'stardust node ls'"
+                            + " no longer shows it as alive, and repeat this command");
         }
     }
 
