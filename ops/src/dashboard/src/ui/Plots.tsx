@@ -105,7 +105,8 @@ function Plot(props: {
       axes: [
         {
           ...axis,
-          size: 26,
+          size: 30,
+          gap: 8,
           space: 70,
           grid: { show: false },
           values: (_, ticks, __, ___, step) => ticks.map((tick) => clock(tick, step < 60)),

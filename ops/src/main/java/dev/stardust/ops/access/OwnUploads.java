@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Uploads;
 import java.util.LinkedHashMap;

@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.oci.Registries;
 import dev.stardust.ops.api.Call;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.access.SpecRights;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.access.SpecRights;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.member.Member;

@@ -13,7 +13,7 @@ import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.migration.postcopy.PostCopies;
 import dev.stardust.migration.postcopy.PostCopy;
-import dev.stardust.ops.access.WorkerGroups;
+import dev.stardust.ops.rights.WorkerGroups;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.vm.actor.ChunkBaseSaver;

@@ -2,7 +2,7 @@ package dev.stardust.ops.snapshot;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.access.SpecRights;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.CopyNetworks;
 import dev.stardust.ops.deployment.VmStarter;

@@ -13,11 +13,6 @@ import java.util.function.Supplier;
 public final class ClusterChecks {
     private ClusterChecks() {}
 
-    /** Whether a host's settings disable replication. An older node reports that only as text. */
-    public static boolean replicationDisabled(Nodes.Copying host) {
-        return host.disabled() == null ? host.problem().contains("--copy-mibs") : host.disabled();
-    }
-
     public static Finding absent(Nodes.Host host) {
         return Set.of("stopped", "dead").contains(host.state())
                 ? Finding.error(
@@ -80,7 +75,7 @@ public final class ClusterChecks {
                 return Finding.warning(
                         "copies",
                         single + "; replication from " + host.host() + " is stalled: " + host.problem(),
-                        (replicationDisabled(host)
+                        (LegacyCopying.isDisabled(host)
                                         ? "stardust up --copy-mibs 64"
                                         : "stardust down && stardust up")
                                 + "  # on " + host.host());

@@ -1,7 +1,7 @@
 package dev.stardust.ops.vm;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.ops.access.SpecRights;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Api;

@@ -1,5 +1,7 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.ops.rights.WorkerGroups;
+import dev.stardust.ops.rights.SpecRights;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;

@@ -124,13 +124,26 @@ final class WorkerChoice {
         WorkerSlot spare = use.takesSpare() ? spareFor(use).orElse(null) : null;
         if (spare != null) {
             spare.spareFor = null;
-            if (!Files.exists(SpareDirectory.of(spare.handle.folder()))
-                    || SpareDirectory.swapInto(spare.handle.folder(), use.only())) {
+            if (swapIn(SpareDirectory.of(spare.handle.folder()), use.only())) {
                 return spare;
             }
             Workers.logFailure(workers.shutDownWorker(spare, true));
         }
         return workers.spawn(use);
+    }
+
+    /** Returns whether the pre-started worker can open the VM's directory now. One without a sandbox has no placeholder. */
+    private static boolean swapIn(Path placeholder, CreateMachine vm) {
+        try {
+            if (Files.exists(placeholder)) {
+                DirectorySwap.swap(placeholder, vm.folder());
+                Files.delete(placeholder);
+            }
+            return true;
+        } catch (IOException e) {
+            LOG.info("cannot use a pre-started worker for VM {}, starting a new one: {}", vm.vm(), e.toString());
+            return false;
+        }
     }
 
     private Optional<WorkerSlot> spareFor(WorkerUse use) {

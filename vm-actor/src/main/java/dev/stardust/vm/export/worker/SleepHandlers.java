@@ -1,6 +1,6 @@
 package dev.stardust.vm.export.worker;
 
-import dev.stardust.vm.container.worker.ContainerMachine;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.hypervisor.libc.Libc;
@@ -51,7 +51,7 @@ final class SleepHandlers {
                         MoveHandlers.op(
                                 (vm, args) -> vm.machineAs(QemuMachine.class).publishPorts(true)),
                 SleepOps.ACTIVITY,
-                        (args, vm, events) -> args.path(SleepOps.ONLY_CPU).asBoolean() && !(vm.machine() instanceof ContainerMachine)
+                        (args, vm, events) -> args.path(SleepOps.ONLY_CPU).asBoolean() && hasVcpus(vm)
                                 ? CompletableFuture.completedStage(vm)
                                         .thenApply(machine -> activity(machine, List.of()))
                                 : vm.machine().devices().thenApply(devices -> activity(vm, devices)));
@@ -149,8 +149,13 @@ final class SleepHandlers {
         MoveHandlers.restore(vm, from, state.toByteArray());
     }
 
+    /** Any other machine reports its CPU time as a gauge. */
+    private static boolean hasVcpus(HostedMachine vm) {
+        return vm.machine() instanceof QemuMachine || vm.machine() instanceof KvmMachine;
+    }
+
     private static JsonNode activity(HostedMachine vm, List<DeviceReport> devices) {
-        if (vm.machine() instanceof ContainerMachine) {
+        if (!hasVcpus(vm)) {
             return WorkerCodec.emptyBody().put(SleepOps.BUSY_MS, devices.stream()
                     .mapToLong(device -> device.metrics().gauges().getOrDefault(SleepOps.BUSY_MS, 0L))
                     .sum());

@@ -1,4 +1,4 @@
-package dev.stardust.ops.access;
+package dev.stardust.ops.rights;
 
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.ops.api.Caller;
@@ -41,7 +41,7 @@ public final class SpecRights {
     }
 
     /** Whoever controls a guest has its access to the host, and its volumes, secrets and networks. */
-    static void requireControl(Caller caller, ResolvedSpec vm) {
+    public static void requireControl(Caller caller, ResolvedSpec vm) {
         refuse(caller, "cannot act inside VM " + vm.name(), missing(caller, vm));
     }
 
@@ -50,7 +50,7 @@ public final class SpecRights {
     }
 
     /** Fails unless the caller owns this snapshot, base or VM. A snapshot also belongs to the owner of its VM. */
-    static void requireOwned(Caller caller, Picture picture, String name) {
+    public static void requireOwned(Caller caller, Picture picture, String name) {
         if (name != null
                 && picture.find(Kind.SNAPSHOTS, name)
                         .filter(snapshot -> caller.covers(snapshot.spec().name()))
@@ -88,7 +88,7 @@ public final class SpecRights {
     }
 
     /** Fails unless the caller may read the memory and the disks of this VM. */
-    static void requireSourceVm(Caller caller, Picture picture, String name) {
+    public static void requireSourceVm(Caller caller, Picture picture, String name) {
         caller.requireCovered("VM", name);
         picture.find(Kind.VMS, name).ifPresent(vm -> requireContent(caller, "VM " + name, vm.spec()));
     }
@@ -158,7 +158,7 @@ public final class SpecRights {
     }
 
     /** Fails unless the caller's VMs may share this directory of a host. */
-    static void requireDirectory(Caller caller, String path) {
+    public static void requireDirectory(Caller caller, String path) {
         if (!mayUse(caller, path)) {
             throw caller.forbidden("cannot share the directory " + path.replaceAll("\\p{Cntrl}", "?")
                     + ". Ask an administrator for a token with --allow-dir for exactly this path, or use a volume"

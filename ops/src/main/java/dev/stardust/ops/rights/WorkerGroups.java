@@ -1,4 +1,4 @@
-package dev.stardust.ops.access;
+package dev.stardust.ops.rights;
 
 import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
