@@ -19,6 +19,7 @@
 #include "power.h"
 #include "secrets.h"
 #include "sharing/sharing.h"
+#include "ssh/ssh.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -171,6 +172,9 @@ int main(int count, char **arguments) {
     }
     if (count >= 3 && strcmp(arguments[1], "--behind") == 0) {
         return start_behind(arguments + 2);
+    }
+    if (count >= 4 && strcmp(arguments[1], "--ssh") == 0) {
+        return ssh_command(arguments[2], arguments[3], count - 4, arguments + 4);
     }
     if (count == 4 && strcmp(arguments[1], "--beside") == 0) {
         modules_use(atoi(arguments[3]));

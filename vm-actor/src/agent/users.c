@@ -82,6 +82,7 @@ bool user_find(const char *text, struct user *user) {
     memset(user, 0, sizeof *user);
     if (find("/etc/passwd", name, line, parts, FIELDS) && number(parts[2], &user->uid) && number(parts[3], &user->gid)) {
         user->home = strdup(parts[5]);
+        user->shell = strdup(parts[6]);
         if (user->uid != 0) {
             user->groups[user->group_count++] = user->gid; /* As in a normal login. */
         }
@@ -109,7 +110,18 @@ bool user_find(const char *text, struct user *user) {
 
 void user_free(struct user *user) {
     free(user->home);
+    free(user->shell);
     user->home = NULL;
+    user->shell = NULL;
+}
+
+void name_of_id(const char *file, unsigned int id, char *name, size_t size) {
+    char line[LINE_BYTES];
+    char *parts[FIELDS];
+    snprintf(name, size, "%u", id);
+    if (find(file, name, line, parts, 3)) {
+        snprintf(name, size, "%s", parts[0]);
+    }
 }
 
 bool user_become(const struct user *user) {

@@ -11,6 +11,7 @@ struct user {
     uid_t uid;
     gid_t gid;
     char *home;
+    char *shell; /* NULL for a user without an entry */
     gid_t groups[MAX_GROUPS];
     int group_count;
 };
@@ -18,6 +19,8 @@ struct user {
 /* Looks up USER or USER:GROUP, by name or id. An unknown numeric id is accepted. */
 bool user_find(const char *text, struct user *user);
 void user_free(struct user *user);
+/* Writes the name that /etc/passwd or /etc/group has for an id, or else the number. */
+void name_of_id(const char *file, unsigned int id, char *name, size_t size);
 /* Switches this process to the user. */
 bool user_become(const struct user *user);
 
