@@ -126,6 +126,14 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("software.amazon..");
 
+    /** Other commands and the node must not pay for loading it. */
+    static final ArchRule ONLY_THE_SSH_SERVER_USES_APACHE_SSHD = noClasses()
+            .that()
+            .resideOutsideOfPackage("dev.stardust.ops.ssh")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("org.apache.sshd..");
+
     static final ArchRule VMS_USE_NO_BUCKET = noClasses()
             .that()
             .resideInAnyPackage("dev.stardust.vm..", "dev.stardust.migration..", "dev.stardust.chunk.volume..")
@@ -236,6 +244,7 @@ class ArchitectureTest {
                                     // Translates Compose files.
                                     "dev.stardust.ops.compose..",
                                     "dev.stardust.ops.copy..",
+                                    "dev.stardust.ops.ssh..",
                                     "dev.stardust.ops.local..",
                                     "dev.stardust.ops.setup..",
                                     "dev.stardust.ops.launch.."))));

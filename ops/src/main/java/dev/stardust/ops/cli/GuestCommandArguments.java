@@ -9,11 +9,11 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * Separates Stardust's arguments from those of the guest command in {@code run} and {@code exec}. The guest command
- * starts at the second positional argument, or at the first unknown option after the image or VM name.
+ * Separates Stardust's arguments from those of the guest command in {@code run}, {@code exec} and {@code ssh}. The
+ * guest command starts at the second positional argument, or at the first unknown option after the image or VM name.
  */
 final class GuestCommandArguments {
-    private static final Set<String> WITH_COMMANDS = Set.of("run", "exec");
+    private static final Set<String> WITH_COMMANDS = Set.of("run", "exec", "ssh");
     private static final String END_OF_OPTIONS = "--";
 
     /** After the image, these options belong to the guest command, so that existing command lines keep their meaning. */

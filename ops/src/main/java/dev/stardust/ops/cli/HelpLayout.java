@@ -29,7 +29,7 @@ final class HelpLayout {
             new Group("Get started", "up down doctor demo help generate-completion"),
             new Group(
                     "Run VMs",
-                    "run exec attach console cp stop start restart pause unpause sleep wake kill wait rm update device balloon gc"),
+                    "run exec attach console cp ssh ssh-config port-forward stop start restart pause unpause sleep wake kill wait rm update device balloon gc"),
             new Group("Observe VMs", "ps inspect logs port top stats events job explain"),
             new Group("Save and copy VMs", "snapshot clone commit reset memory base pack bundle"),
             new Group("Manage images and storage", "image kernel secure-boot volume tier files df prune"),

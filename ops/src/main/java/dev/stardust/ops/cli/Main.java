@@ -34,7 +34,7 @@ public final class Main {
     private static final Set<String> WITH_STORES = Set.of("image", "volume", "files");
 
     /** Commands that exit with the code of a guest command. */
-    private static final Set<String> WITH_CODES_OF_GUESTS = Set.of("run", "exec", "attach");
+    private static final Set<String> WITH_CODES_OF_GUESTS = Set.of("run", "exec", "attach", "ssh");
 
     /** Commands that need all other commands to be loaded. */
     private static final Set<String> ABOUT_COMMANDS = Set.of("help", "generate-completion");
@@ -236,6 +236,9 @@ public final class Main {
         all.put("exec", ExecCommand.class);
         all.put("attach", AttachCommand.class);
         all.put("cp", CopyCommand.class);
+        all.put("ssh", SshCommand.class);
+        all.put("ssh-config", SshConfigCommand.class);
+        all.put("port-forward", PortForwardCommand.class);
         all.put("update", UpdateCommand.class);
         all.put("device", DeviceCommand.class);
         all.put("balloon", BalloonCommand.class);

@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -92,6 +93,18 @@ final class NodeOptions {
 
     boolean hasOptions() {
         return node != null || tokenFile != null;
+    }
+
+    /** Returns the options as they can be passed to another command, in any working directory. */
+    List<String> arguments() {
+        List<String> arguments = new ArrayList<>();
+        if (node != null) {
+            arguments.add("--node=" + node);
+        }
+        if (tokenFile != null) {
+            arguments.add("--token-file=" + tokenFile.toAbsolutePath());
+        }
+        return arguments;
     }
 
     /** Returns the options for another node of the same cluster. */

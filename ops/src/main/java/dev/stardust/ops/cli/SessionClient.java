@@ -150,7 +150,8 @@ final class SessionClient {
         }
     }
 
-    private void send(byte[] bytes) {
+    /** Blocks until the command has accepted the bytes, which must fit in one request. */
+    void send(byte[] bytes) {
         byte[] rest = bytes;
         while (rest.length > 0 && !over) {
             int taken = put(Input.of(rest));
@@ -199,7 +200,8 @@ final class SessionClient {
         quietly(Input.LEAVE);
     }
 
-    private void quietly(Input what) {
+    /** Sends a request whose failure {@link #writeTo} reports. */
+    void quietly(Input what) {
         try {
             put(what);
         } catch (CliException e) {

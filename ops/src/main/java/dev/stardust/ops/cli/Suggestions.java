@@ -11,7 +11,7 @@ final class Suggestions {
     private static final Map<String, String> TOP_LEVEL = Map.ofEntries(
             Map.entry("list|ls|get|vms?|container", "'stardust ps'"),
             Map.entry("delete|remove|destroy", "'stardust rm VM'"),
-            Map.entry("shell|ssh|sh", "'stardust exec -it VM sh'"),
+            Map.entry("shell|sh", "'stardust exec -it VM sh'"),
             Map.entry("launch|create", "'stardust run IMAGE'"),
             Map.entry("info|status", "'stardust inspect VM' or 'stardust cluster status'"),
             Map.entry("describe|show", "'stardust inspect VM'"),

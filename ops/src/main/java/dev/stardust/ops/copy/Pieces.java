@@ -110,6 +110,9 @@ public final class Pieces extends OutputStream {
 
             @Override
             public int read(byte[] into, int offset, int length) throws IOException {
+                if (length == 0) {
+                    return 0; // readNBytes asks for no bytes once it has all, and must not block then.
+                }
                 while (piece != null && at == piece.length) {
                     piece = take(1);
                     at = 0;

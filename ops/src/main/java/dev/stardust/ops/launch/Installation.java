@@ -1,5 +1,6 @@
 package dev.stardust.ops.launch;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -88,6 +89,21 @@ public final class Installation {
     public static List<String> homeOptions() {
         String home = System.getProperty(HOME);
         return home == null ? List.of() : List.of("-D" + HOME + "=" + home);
+    }
+
+    /**
+     * Returns the absolute path of the {@code stardust} command. A link in {@code searchPath} is preferred, because an
+     * upgrade removes the directory of a package's version.
+     */
+    public static Path command(String searchPath) throws IOException {
+        Path command = home().resolve(programDirectory().equals(home()) ? "bin/stardust" : "stardust");
+        for (String directory : searchPath.split(File.pathSeparator, -1)) {
+            Path link = Path.of(directory, "stardust");
+            if (link.isAbsolute() && Files.exists(link) && Files.isSameFile(link, command)) {
+                return link;
+            }
+        }
+        return command.toAbsolutePath();
     }
 
     /** Returns the directory with {@code bin}, {@code lib} and {@code archives}. A package has them in its home. */

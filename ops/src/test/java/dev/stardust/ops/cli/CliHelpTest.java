@@ -20,7 +20,7 @@ import picocli.CommandLine.Model.CommandSpec;
 
 class CliHelpTest {
     /** One line per command, plus headings. In a checkout, the launcher script appends the development commands. */
-    private static final int MAX_OVERVIEW_LINES = 86;
+    private static final int MAX_OVERVIEW_LINES = 89;
 
     @Test
     void referencePageIsUpToDate() throws IOException {
