@@ -212,6 +212,7 @@ class TeamTest {
         ann.run("clone", "ann-nat", "--name", "ann-2").refused(6, "--allow-nat");
         ann.run("cp", "ann-nat:/etc/passwd", nodes.folder().resolve("passwd").toString())
                 .refused(6, "cannot act inside");
+        ann.run("port-forward", "web", ":80").refused(6, "limited to names that start with 'ann'");
         ann.run("drain", "node-1").refused(6, "needs the role administrator");
         ann.run("rm", "--force", "ann-1", "ann-nat").ok();
         String audit = admin.out("audit --token ann");

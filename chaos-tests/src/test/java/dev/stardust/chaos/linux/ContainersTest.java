@@ -133,7 +133,13 @@ class ContainersTest {
     void imageWithTheHabitsOfOfficialImagesWorks(@TempDir Path folder) throws Exception {
         String hard = External.run(60, List.of("sh", "-c", "ulimit -H -n")).strip();
         long openFiles = Math.min(1 << 20, Long.parseLong(hard));
-        OrdinaryImage.assertWorks(user, folder, "--runtime container", openFiles, () -> {});
+        OrdinaryImage.assertWorks(user, folder, "--runtime container", openFiles, () -> {
+            try (SshUser ssh = new SshUser(folder, Cli.of(user.nodes(), user.at()))) {
+                String copy = "scp config ann@ordinary.stardust:/data/";
+                assertEquals(new Cli.Answer(0, "", ""), ssh.run(copy));
+                assertEquals("ann\n", user.shell(OrdinaryImage.NAME, "busybox stat -c %U /data/config"));
+            }
+        });
     }
 
     @Test
