@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Runs shell scripts in a directory that has the output of {@code stardust ssh-config}, and kills what is left of them. */
+/** Runs shell scripts next to the output of {@code stardust ssh-config}, and kills those that are left. */
 final class SshUser implements AutoCloseable {
     /** The scripts' ssh, scp, sftp and rsync read only that file. */
     private static final String PROLOGUE =
