@@ -203,6 +203,8 @@ missing_packages() { # purpose
       command -v skopeo >/dev/null || wanted+=(skopeo)
       command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || wanted+=(nginx-light)
       command -v tcpdump >/dev/null || wanted+=(tcpdump)
+      command -v ssh >/dev/null || wanted+=(openssh-client)
+      command -v rsync >/dev/null || wanted+=(rsync)
       command -v git >/dev/null || wanted+=(git)
       ;;
   esac
