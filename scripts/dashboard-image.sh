@@ -3,4 +3,4 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 ./stardust test --only 'DashboardViewsTest#aMigrationIsSeenMoving'
-cp target/reports/dashboard/readme.png docs/images/dashboard.png
+install -D -m 644 target/reports/dashboard/readme.png docs/images/dashboard.png

@@ -10,6 +10,7 @@ cd "$work"
 
 if [ -e built ] && [ -z "$(find "$source_directory" -newer built -print -quit)" ]; then exit 0; fi
 rm -f built
+touch started # A later edit is newer than this file.
 if ! cmp -s "$source_directory/package-lock.json" installed.json; then
   command -v npm >/dev/null || {
     echo "stardust: the dashboard needs Node.js 18.17 or later, and npm (Debian: apt-get install npm)" >&2
@@ -29,4 +30,4 @@ cp src/{index.html,icon.svg} dist
 for library in preact @preact/signals @preact/signals-core uplot @xterm/xterm @xterm/addon-fit; do
   printf '%s\n\n%s\n\n\n' "$library" "$(cat "node_modules/$library/LICENSE")"
 done >dist/licenses.txt
-touch built
+mv started built

@@ -1,7 +1,7 @@
 // The actions on deployments.
 import { signal } from "@preact/signals";
 import { finished, post, remove, type Schemas } from "../api/client";
-import { go, href } from "../state/router";
+import { go, goAfter, href } from "../state/router";
 import { cli } from "../ui/format";
 import type { Action } from "./action";
 
@@ -107,11 +107,8 @@ export function actionsOf(summary: Schemas["DeploymentsSummary"]): (Action | fal
       title: `Remove ${deployment}`,
       warning: "Its VMs, their disks and its history are deleted. Its volumes are kept. This cannot be undone.",
       command: () => cli("deployment", "rm", "--force", deployment),
-      run: async () => {
-        await finished(remove("/deployments/{deployment}", { deployment, force: true }));
-        go(href("deployments"));
-        return undefined;
-      },
+      run: () =>
+        goAfter(finished(remove("/deployments/{deployment}", { deployment, force: true })), href("deployments")),
     },
   ];
 }

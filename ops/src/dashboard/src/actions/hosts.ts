@@ -1,32 +1,61 @@
 // The actions on hosts, and those that move many VMs.
-import { finished, get, post, remove, type Schemas, sleep } from "../api/client";
-import type { Host } from "../state/cluster";
-import { go, href } from "../state/router";
+import { finished, get, patiently, post, remove, type Schemas, sleep } from "../api/client";
+import { type Host, type Vm, vms } from "../state/cluster";
+import { goAfter, href } from "../state/router";
 import { cli, count } from "../ui/format";
 import { type Action, silently } from "./action";
 
+const POLL_MS = 700;
+const START_LIMIT_MS = 120_000;
+
+/** A moved VM starts at once. One that stays down for this many polls has stopped for another reason. */
+const POLLS_WHILE_DOWN = 4;
+
+function isDown(vm: Vm): boolean {
+  return vm.state === "stopped" || vm.state === "ended";
+}
+
+/** A VM that moves by a restart starts only after its move, and may fail then. */
+async function requireStarted(host: string, active: Set<string>): Promise<void> {
+  const end = performance.now() + START_LIMIT_MS;
+  for (let pollsWhileDown = 0; ; await sleep(POLL_MS)) {
+    const moved = (await patiently(() => get("/overview"))).vms.filter((vm) => active.has(vm.name) && vm.host !== host);
+    const broken = moved.find((vm) => vm.state === "failed" || vm.state === "lost");
+    if (broken) {
+      throw new Error(`${broken.name} moved to ${broken.host}, but is ${broken.state}: ${broken.reason}`);
+    }
+    const pending = moved.filter((vm) => isDown(vm) || vm.state === "starting");
+    if (!pending[0] || (pending.every((vm) => isDown(vm) && !vm.operation) && ++pollsWhileDown === POLLS_WHILE_DOWN)) {
+      return;
+    }
+    if (performance.now() > end) {
+      throw new Error(`${pending[0].name} moved to ${pending[0].host}, but has not started there yet`);
+    }
+  }
+}
+
+/** Has the outcome of 'stardust drain --watch'. */
 export function drain(host: string, allowRestart: boolean): Action {
   return {
     label: "Drain",
     title: `Drain ${host}`,
     command: () => cli("drain", host, allowRestart && "--allow-restart", "--watch"),
     run: async (_, progress) => {
+      const active = [...vms.value.values()].filter((vm) => vm.host === host && vm.state !== "failed" && !isDown(vm));
       let state = await post("/nodes/{host}/drain", { host }, { allowRestart: allowRestart || undefined });
       for (;;) {
         const left = [...(state.vms ?? []), ...(state.volumes ?? [])];
-        const moving = left.filter((each) => each.state !== "stays" && each.state !== "rests");
-        if (moving.length === 0) {
-          if (left.length > 0) {
-            throw new Error(
-              `${host} is drained, but not empty:\n${left.map((each) => `${each.name}: ${each.reason}`).join("\n")}`,
-            );
-          }
-          return `${host} is empty.`;
+        const reasons = left.map((each) => `\n${each.name}: ${each.reason}`).join("");
+        if (left.every((each) => each.state === "rests")) {
+          await requireStarted(host, new Set(active.map((vm) => vm.name)));
+          return left.length === 0 ? `${host} is empty.` : `${host} runs no VMs, but keeps these:${reasons}`;
         }
-        const stuck = moving.filter((each) => each.state === "stuck").map((each) => `\n${each.name}: ${each.reason}`);
-        progress(`${moving.length} left to move${stuck.join("")}`);
-        await sleep(700);
-        state = await get("/nodes/{host}/drain", { host });
+        if (left.every((each) => ["rests", "stays", "stuck"].includes(each.state ?? ""))) {
+          throw new Error(`${host} is drained, but these have not moved:${reasons}`);
+        }
+        progress(`${left.length} left`);
+        await sleep(POLL_MS);
+        state = await patiently(() => get("/nodes/{host}/drain", { host }));
       }
     },
   };
@@ -61,11 +90,7 @@ export function removeHost(host: Host): Action {
     warning: "Do this only for a host that is permanently lost. It can never rejoin with its present data.",
     fields: [{ name: "force", label: "Also remove its VMs and volumes, with their data", kind: "check" }],
     command: ({ force }) => cli("node", "rm", !!force && "--force", host.name),
-    run: async ({ force }) => {
-      await remove("/nodes/{host}", { host: host.name, force: !!force });
-      go(href("hosts"));
-      return undefined;
-    },
+    run: ({ force }) => goAfter(remove("/nodes/{host}", { host: host.name, force: !!force }), href("hosts")),
   };
 }
 

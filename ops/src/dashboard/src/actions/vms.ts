@@ -1,7 +1,7 @@
 // The actions on VMs and their snapshots.
 import { ApiError, finished, get, post, remove, type Schemas, sleep } from "../api/client";
 import { hosts, type Vm } from "../state/cluster";
-import { go, href } from "../state/router";
+import { goAfter, href } from "../state/router";
 import { user } from "../state/user";
 import { cli, mib, option } from "../ui/format";
 import { type Action, silently } from "./action";
@@ -164,11 +164,7 @@ export function actionsOf(vm: Vm, isMoving: boolean): (Action | false)[] {
       warning:
         "The VM is stopped, and its disks are deleted. Its volumes and snapshots are kept. This cannot be undone.",
       command: () => cli("rm", !rests && "--force", name),
-      run: async () => {
-        await remove("/vms/{vm}", { vm: name, force: !rests });
-        go(href("vms"));
-        return undefined;
-      },
+      run: () => goAfter(remove("/vms/{vm}", { vm: name, force: !rests }), href("vms")),
     },
   ];
 }
@@ -185,10 +181,7 @@ export function runVm(image: string): Action {
     ],
     command: ({ name, memory, command }) =>
       cli("run", "-d", option("--name", name), option("--memory", memory), image, commandOf(command)),
-    run: async ({ name = "", memory, command }) => {
-      await finished(post("/vms", {}, { name, image, memory, command: commandOf(command) }));
-      go(href("vms", name));
-      return undefined;
-    },
+    run: ({ name = "", memory, command }) =>
+      goAfter(finished(post("/vms", {}, { name, image, memory, command: commandOf(command) })), href("vms", name)),
   };
 }

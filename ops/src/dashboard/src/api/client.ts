@@ -35,6 +35,7 @@ export class ApiError extends Error {
 
 /** Longer than the node's own limit for a response. */
 const TIMEOUT_MS = 65_000;
+const PATIENCE_S = 120;
 
 function address(path: string, params: object): string {
   const rest = new Map(Object.entries(params));
@@ -56,6 +57,7 @@ function address(path: string, params: object): string {
 export async function send(path: string, params: object, request: RequestInit): Promise<Response> {
   const headers = new Headers(request.headers);
   const usesSession = !headers.has("Authorization");
+  const used = token.value;
   if (usesSession) {
     headers.set("Authorization", `Bearer ${token.value ?? ""}`);
   }
@@ -77,7 +79,7 @@ export async function send(path: string, params: object, request: RequestInit): 
   }
   const error: Partial<Schemas["ApiError"]> = await response.json().catch(() => ({}));
   const message = error.message ?? `the node responded with HTTP ${response.status}`;
-  if (response.status === 401 && usesSession) {
+  if (response.status === 401 && usesSession && used && used === token.value) {
     endSession(message);
   }
   throw new ApiError(message, response.status, error.detail?.kind);
@@ -127,6 +129,27 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
+/** Repeats a request about work in progress while the node is unreachable, because that work continues. */
+export async function patiently<T>(request: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!(error instanceof ApiError) || (error.status !== 0 && error.status !== 404)) {
+        throw error;
+      }
+      // A restarted node has forgotten its jobs.
+      if (error.status === 404 ? attempt > 1 : attempt === PATIENCE_S) {
+        throw new ApiError("the connection to the node was lost, so the outcome is unknown: see the events", 0);
+      }
+      if (error.status === 404) {
+        throw error;
+      }
+      await sleep(1_000);
+    }
+  }
+}
+
 /** Waits for a job. Its result has the schema that the operation names in x-result. */
 export async function finished<R>(
   started: Promise<Schemas["ApiJobState"]>,
@@ -134,7 +157,7 @@ export async function finished<R>(
 ): Promise<R> {
   const job = (await started).job ?? "";
   for (;;) {
-    const state = await get("/jobs/{job}", { job, waitMs: 700 });
+    const state = await patiently(() => get("/jobs/{job}", { job, waitMs: 700 }));
     if (state.state === "failed") {
       throw new ApiError(state.message ?? "the job failed", 500, state.detail?.kind);
     }

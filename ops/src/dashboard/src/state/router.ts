@@ -30,6 +30,16 @@ export function go(address: string): void {
   scrollTo(0, 0);
 }
 
+/** Opens an address after a request, unless the user has gone elsewhere meanwhile. */
+export async function goAfter(request: Promise<unknown>, address: string): Promise<undefined> {
+  const from = location.pathname;
+  await request;
+  if (location.pathname === from) {
+    go(address);
+  }
+  return undefined;
+}
+
 addEventListener("popstate", () => {
   route.value = current();
 });

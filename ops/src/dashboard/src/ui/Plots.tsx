@@ -197,7 +197,10 @@ export function Plots(props: { name: string; ofHost?: boolean; load: (seconds: n
               </div>
             )}
             {found.silent.length > 0 && (
-              <p class="muted">Measurements may be missing: no response from {found.silent.join(", ")}.</p>
+              <p class="muted">
+                Measurements may be missing, because these hosts are down or run an older version:{" "}
+                {found.silent.join(", ")}.
+              </p>
             )}
           </>
         )}

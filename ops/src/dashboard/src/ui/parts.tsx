@@ -1,6 +1,7 @@
 // The small building blocks of all views.
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { connection } from "../state/cluster";
 import type { Data } from "../state/data";
 import { href } from "../state/router";
 import { sentence } from "./format";
@@ -129,7 +130,12 @@ export function Loading() {
 export function Loaded<T>(props: { data: Data<T>; children: (value: T) => ComponentChildren }) {
   const { value, error } = props.data;
   if (value !== undefined) {
-    return <>{props.children(value)}</>;
+    return (
+      <>
+        {error && connection.value.state === "live" && <Notice tone="warn">This may be out of date: {error}</Notice>}
+        {props.children(value)}
+      </>
+    );
   }
   return error ? <Notice tone="bad">{sentence(error)}</Notice> : <Loading />;
 }

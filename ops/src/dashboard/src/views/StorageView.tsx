@@ -8,7 +8,7 @@ import { Badge, Card, Empty, Facts, Figures, Link, Loaded, Meter, Notice, Page }
 import { Table } from "../ui/Table";
 
 /** The hosts measure all their disks for each request. */
-const USAGE_PERIOD_MS = 60_000;
+const USAGE_PERIOD_MS = 30_000;
 
 const check: Action = {
   label: "Check copies",

@@ -3,6 +3,7 @@ import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import { fromBase64, toBase64 } from "../api/bytes";
 import { post, send, sleep } from "../api/client";
+import { token } from "../api/session";
 import { color } from "../state/theme";
 
 const MAX_INPUT_BYTES = 16_384;
@@ -73,9 +74,11 @@ async function runShell(
   let output = await post("/vms/{vm}/sessions", { vm: params.vm }, order);
   let isOpen = true;
   // A request with keepalive outlasts a closed tab. Its failure means that the session has ended anyway.
+  const headers = { Authorization: `Bearer ${token.value}` }; // Signing out forgets the token first.
   const leave = () =>
     send("/vms/{vm}/sessions/{session}/input", params, {
       method: "POST",
+      headers,
       body: '{"leave": true}',
       keepalive: true,
     }).catch(() => {});

@@ -1,29 +1,29 @@
 package dev.stardust.chaos.browser;
 
-import java.util.Set;
-import java.util.Base64;
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.chunk.file.ProcessUser;
-import java.util.ArrayList;
-import java.io.UncheckedIOException;
-import dev.stardust.cluster.background.ShutdownHook;
-import java.util.stream.Stream;
-import dev.stardust.ops.demo.LocalCluster;
-import java.nio.file.Files;
-import dev.stardust.chaos.External;
-import java.util.List;
-import java.util.function.Consumer;
-import java.util.function.BooleanSupplier;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.Map;
-import java.io.IOException;
-import java.nio.file.Path;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chaos.External;
+import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.background.ShutdownHook;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Debian's Chromium without a window, controlled through chromedriver with the W3C WebDriver protocol. It reaches only
@@ -57,12 +57,16 @@ public final class Browser implements AutoCloseable {
         ProcessBuilder builder = new ProcessBuilder("chromedriver", "--port=" + port)
                 .redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD);
-        Stream.of("TMPDIR", "XDG_CONFIG_HOME", "XDG_CACHE_HOME").forEach(name -> builder.environment().put(name, profile.toString()));
+        Stream.of("TMPDIR", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")
+                .forEach(name -> builder.environment().put(name, profile.toString()));
         driver = builder.start();
         ShutdownHook.add("end-browser", this::close);
         try {
             LocalCluster.await("chromedriver listens", LIMIT_MS, this::isReady);
-            session = "/session/" + send("POST", "/session", capabilities(host)).path("sessionId").asText();
+            session = "/session/"
+                    + send("POST", "/session", capabilities(host))
+                            .path("sessionId")
+                            .asText();
             resize(1280, 760);
         } catch (RuntimeException e) {
             close();
@@ -114,7 +118,9 @@ public final class Browser implements AutoCloseable {
             HttpResponse<byte[]> response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
             JsonNode value = JSON.readTree(response.body()).path("value");
             if (response.statusCode() != 200) {
-                throw new Refused(value.path("error").asText(), path + ": " + value.path("message").asText());
+                throw new Refused(
+                        value.path("error").asText(),
+                        path + ": " + value.path("message").asText());
             }
             return value;
         } catch (IOException e) {
@@ -218,7 +224,10 @@ public final class Browser implements AutoCloseable {
                     Map.of("type", "pointerDown", "button", 0),
                     Map.of("type", "pointerMove", "origin", find(to, ""), "x", 0, "y", 0, "duration", 50),
                     Map.of("type", "pointerUp", "button", 0));
-            send("POST", "/actions", Map.of("actions", List.of(Map.of("type", "pointer", "id", "mouse", "actions", steps))));
+            send(
+                    "POST",
+                    "/actions",
+                    Map.of("actions", List.of(Map.of("type", "pointer", "id", "mouse", "actions", steps))));
         });
     }
 
@@ -247,7 +256,8 @@ public final class Browser implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        List<ProcessHandle> all = Stream.concat(driver.descendants(), Stream.of(driver.toHandle())).toList();
+        List<ProcessHandle> all = Stream.concat(driver.descendants(), Stream.of(driver.toHandle()))
+                .toList();
         all.forEach(ProcessHandle::destroyForcibly);
         // A killed process may still create files. One that nothing reaps stays alive, but has no command any more.
         boolean unused = RetryPolicy.POLL.withinSeconds(10).await(() -> all.stream()

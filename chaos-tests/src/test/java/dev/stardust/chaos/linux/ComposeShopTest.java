@@ -4,10 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +24,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("linux-portable")
 @Timeout(1700)
 class ComposeShopTest {
-
 
     /** Emulated guests need minutes to start PostgreSQL. */
     private static final int LIMIT_MS = 600_000;

@@ -1,14 +1,15 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.browser.Browser;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Test;
-import dev.stardust.ops.demo.LocalCluster;
+import static dev.stardust.chaos.linux.DashboardUser.box;
+import static dev.stardust.chaos.linux.DashboardUser.tile;
+
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import static dev.stardust.chaos.linux.DashboardUser.tile;
-import static dev.stardust.chaos.linux.DashboardUser.box;
+import dev.stardust.chaos.browser.Browser;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Runs {@code examples/shop} in VMs on three hosts, using only the dashboard. */
@@ -103,7 +104,8 @@ class DashboardShopTest {
 
     private void awaitPage(String page, String text) {
         LocalCluster.await("the shop's page " + page + " shows " + text, 600_000, () -> hosts.on(
-                        "node-1", "timeout 50 busybox wget -qO- 'http://127.0.0.1:8080/" + page + "' 2>/dev/null || true")
+                        "node-1",
+                        "timeout 50 busybox wget -qO- 'http://127.0.0.1:8080/" + page + "' 2>/dev/null || true")
                 .equals(text + "\n"));
     }
 }

@@ -1,20 +1,21 @@
 package dev.stardust.chaos.linux;
 
-import java.util.List;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Test;
-import dev.stardust.chaos.browser.Browser;
+import static dev.stardust.chaos.linux.DashboardUser.box;
+import static dev.stardust.chaos.linux.DashboardUser.tile;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.LocalCluster;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import static dev.stardust.chaos.linux.DashboardUser.tile;
-import static dev.stardust.chaos.linux.DashboardUser.box;
+import dev.stardust.chaos.browser.Browser;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Operates a cluster of three hosts in Chromium. {@link DashboardShopTest} is the long form. */
@@ -95,7 +96,10 @@ class DashboardTest {
         assertTrue(user.awaitTask().contains("stardust migrate " + vm + " --to " + second));
         page.await(box(second) + " " + tile(vm), "");
         page.await("[data-move=" + vm + "][data-done=true] .figures", "Pause");
-        assertTrue(page.text("[data-move] .figures").matches("(?s)Rounds\\s+[1-9].*Sent\\s+[1-9].*Saved\\s+[1-9].*Pause\\s+[0-9.]+ m?s"), page.text("[data-move]"));
+        assertTrue(
+                page.text("[data-move] .figures")
+                        .matches("(?s)Rounds\\s+[1-9].*Sent\\s+[1-9].*Saved\\s+[1-9].*Pause\\s+[0-9.]+ m?s"),
+                page.text("[data-move]"));
         user.assertSound();
 
         user.go("vms/" + vm);
@@ -141,11 +145,19 @@ class DashboardTest {
     }
 
     private void assertMarkupStaysText() throws Exception {
-        cluster.cli().run("snapshot", "create", "app-web-1", "--message", MARKUP).ok();
-        Path file = Files.writeString(cluster.nodes.folder().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
+        cluster.cli()
+                .run("snapshot", "create", "app-web-1", "--message", MARKUP)
+                .ok();
+        Path file = Files.writeString(
+                cluster.nodes.folder().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
         cluster.cli().run("deploy", file.toString()).ok();
         for (String view : List.of(
-                "vms/app-shell", "vms/app-shell/logs", "vms/app-web-1/snapshots", "deployments/app/history", "events", "vms/" + MARKUP)) {
+                "vms/app-shell",
+                "vms/app-shell/logs",
+                "vms/app-web-1/snapshots",
+                "deployments/app/history",
+                "events",
+                "vms/" + MARKUP)) {
             user.go(view);
             page.await("main", MARKUP);
             assertNoMarkup();
@@ -161,7 +173,15 @@ class DashboardTest {
         String viewer = cluster.createToken("wall --role viewer");
         String limited = cluster.createToken("ann --role operator --prefix app-web");
         user.signInAgain(viewer);
-        for (String view : List.of("", "vms/app-web-1", "vms/app-web-1/snapshots", "deployments/app/history", "hosts", "images", "storage", "deploy")) {
+        for (String view : List.of(
+                "",
+                "vms/app-web-1",
+                "vms/app-web-1/snapshots",
+                "deployments/app/history",
+                "hosts",
+                "images",
+                "storage",
+                "deploy")) {
             user.go(view);
             assertFalse(page.has("[data-action], textarea, .movable, a[href$=terminal], a[href$=tokens]", ""), view);
         }
@@ -182,7 +202,11 @@ class DashboardTest {
                 .asInt();
         assertEquals(403, status);
         user.signInAgain(Files.readString(cluster.nodes.tokenFile()).strip());
-        assertEquals(List.of(), page.consoleErrors().stream().filter(error -> !error.matches(".*status of 40[13].*")).toList());
+        assertEquals(
+                List.of(),
+                page.consoleErrors().stream()
+                        .filter(error -> !error.matches(".*status of 40[13].*"))
+                        .toList());
     }
 
     private void assertErrorsAreMarked() {
@@ -200,7 +224,13 @@ class DashboardTest {
         Member first = admin.at();
         Path token = Files.copy(cluster.nodes.tokenFile(), first.data().resolve("copied-token"));
         Process relay = new ProcessBuilder(Cli.command(
-                        List.of(), "ui", "--no-open", "--node", "https://127.0.0.1:" + first.portBase(), "--token-file", token.toString()))
+                        List.of(),
+                        "ui",
+                        "--no-open",
+                        "--node",
+                        "https://127.0.0.1:" + first.portBase(),
+                        "--token-file",
+                        token.toString()))
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
         try {

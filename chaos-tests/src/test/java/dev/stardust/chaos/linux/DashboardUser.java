@@ -1,16 +1,17 @@
 package dev.stardust.chaos.linux;
 
-import java.util.List;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.stardust.chaos.browser.Browser;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import dev.stardust.ops.demo.LocalCluster.Member;
+
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.browser.Browser;
 import dev.stardust.ops.cli.ShownCommands;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
 
 /** Uses the dashboard in a browser, as a person does. */
 final class DashboardUser implements AutoCloseable {
@@ -76,7 +77,8 @@ final class DashboardUser implements AutoCloseable {
 
     void edit(String from, String to) {
         browser.await("textarea", "");
-        String text = browser.script("return document.querySelector('textarea').value").asText();
+        String text = browser.script("return document.querySelector('textarea').value")
+                .asText();
         assertTrue(text.contains(from), text);
         browser.fill("textarea", text.replace(from, to));
     }
@@ -123,7 +125,8 @@ final class DashboardUser implements AutoCloseable {
         if (browser.script("return !window.axe").asBoolean()) {
             browser.script(axe);
         }
-        String view = browser.script("return `${location.pathname} ${innerWidth} ${document.documentElement.dataset.theme}`")
+        String view = browser.script(
+                        "return `${location.pathname} ${innerWidth} ${document.documentElement.dataset.theme}`")
                 .asText();
         JsonNode violations = browser.script(
                 """
@@ -131,7 +134,10 @@ final class DashboardUser implements AutoCloseable {
                     .filter(each => ['serious', 'critical'].includes(each.impact))
                     .flatMap(each => each.nodes.map(node => `${each.id}: ${node.html} ${node.failureSummary}`)))""");
         assertEquals("[]", violations.toString(), view);
-        assertTrue(browser.script("return document.documentElement.scrollWidth <= innerWidth").asBoolean(), view + " is too wide");
+        assertTrue(
+                browser.script("return document.documentElement.scrollWidth <= innerWidth")
+                        .asBoolean(),
+                view + " is too wide");
         browser.script(
                         """
                         return [...document.querySelectorAll('button[data-action], .command code')]

@@ -1,18 +1,18 @@
 package dev.stardust.chaos.linux;
 
-import java.util.Map;
-import java.util.List;
-import java.nio.file.Files;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import java.io.IOException;
-import java.nio.file.Path;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
@@ -85,7 +85,10 @@ class DashboardViewsTest {
         LocalCluster.killHost(dead);
         user.browser.await(".host.dead", "");
         user.browser.await(".problem", lost);
-        visit("broken", LISTS + " deployments/shop hosts/" + dead.name() + " vms/missing vms/" + lost + " vms/" + lost + "/logs");
+        visit(
+                "broken",
+                LISTS + " deployments/shop hosts/" + dead.name() + " vms/missing vms/" + lost + " vms/" + lost
+                        + "/logs");
         user.go("deploy");
         user.edit("memory", "memroy");
         user.press("Preview");
@@ -121,7 +124,19 @@ class DashboardViewsTest {
         }
         admin.with("deploy", SHOP).ok();
         cluster.cli()
-                .runLong("run", "-d", "--name", "tools", "--memory", "128MiB", "-v", "data:/data", "busybox", "sh", "-c", "while date; do sleep 5; done")
+                .runLong(
+                        "run",
+                        "-d",
+                        "--name",
+                        "tools",
+                        "--memory",
+                        "128MiB",
+                        "-v",
+                        "data:/data",
+                        "busybox",
+                        "sh",
+                        "-c",
+                        "while date; do sleep 5; done")
                 .ok();
         for (String vm : List.of("preview", "ci-1", "ci-2", "report")) {
             admin.out("run --name " + vm + " --memory 64MiB --args rate_mibs=0");

@@ -1,15 +1,15 @@
 package dev.stardust.chaos.linux;
 
-import java.util.List;
-import dev.stardust.chaos.External;
-import dev.stardust.ops.build.BuildCache;
-import java.nio.file.Files;
-import dev.stardust.chunk.manifest.Sha256;
-import java.io.IOException;
-import java.nio.file.Path;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.ops.build.BuildCache;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 
 /** The images of {@code examples/shop}, in a registry on the loopback address of a test's first host. */
 final class ShopImages {
@@ -20,7 +20,8 @@ final class ShopImages {
     /** Returns their directory, which is cached. */
     static Path build() throws IOException {
         Path script = PROJECT.resolve("build-images.sh");
-        Path images = BuildCache.folder().resolve("shop-" + Sha256.of(Files.readString(script)).substring(0, 8));
+        Path images = BuildCache.folder()
+                .resolve("shop-" + Sha256.of(Files.readString(script)).substring(0, 8));
         External.run(1200, List.of(script.toString(), images.toString()));
         return images;
     }

@@ -1,12 +1,12 @@
 package dev.stardust.cluster.event;
 
 import dev.stardust.cluster.background.Background;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.ClusterMessage;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import java.time.Duration;
 
 /**
  * The actor, at {@code /user/event-watch}, that lets other hosts wait for this host's next event instead of polling.

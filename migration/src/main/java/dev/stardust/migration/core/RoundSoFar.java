@@ -1,8 +1,8 @@
 package dev.stardust.migration.core;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.process.RunsIn;
 
 /**
@@ -15,7 +15,8 @@ import dev.stardust.vm.process.RunsIn;
  * @param bytes the bytes that the round has sent so far; null if they are not counted
  */
 @RunsIn(BOTH)
-public record RoundSoFar(int round, long done, long total, long micros, @JsonInclude(JsonInclude.Include.NON_NULL) Long bytes) {
+public record RoundSoFar(
+        int round, long done, long total, long micros, @JsonInclude(JsonInclude.Include.NON_NULL) Long bytes) {
     /** The progress before the first round. */
     public static final RoundSoFar NONE = new RoundSoFar(0, 0, 0, 0);
 

@@ -33,6 +33,7 @@ final class RoundMeter {
                 round,
                 Math.min(total, taken.getAsLong() - before),
                 total,
-                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs), bytes.getAsLong() - bytesBefore);
+                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs),
+                bytes.getAsLong() - bytesBefore);
     }
 }

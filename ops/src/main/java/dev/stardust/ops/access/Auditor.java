@@ -1,6 +1,5 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.resource.Dashboard;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.api.AccessControl.Origin;
 import dev.stardust.ops.api.ApiServer;
@@ -8,6 +7,7 @@ import dev.stardust.ops.api.Call;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Operation;

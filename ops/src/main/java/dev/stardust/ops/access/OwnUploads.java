@@ -1,8 +1,8 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.rights.SpecRights;
 import java.util.LinkedHashMap;
 import java.util.Map;
 

@@ -1,6 +1,5 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.oci.Registries;
 import dev.stardust.ops.api.Call;
@@ -23,6 +22,7 @@ import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Usage;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;

@@ -1,12 +1,12 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.resource.Dashboard;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Images;
@@ -48,7 +48,10 @@ final class Visibility {
     private Visibility() {}
 
     static boolean isFiltered(Operation<?, ?> operation) {
-        return LISTS.containsKey(operation) || operation.equals(Dashboard.OVERVIEW) || operation.equals(Upkeep.EVENTS) || operation.equals(Upkeep.EVENT_STREAM);
+        return LISTS.containsKey(operation)
+                || operation.equals(Dashboard.OVERVIEW)
+                || operation.equals(Upkeep.EVENTS)
+                || operation.equals(Upkeep.EVENT_STREAM);
     }
 
     static Object of(Operation<?, ?> operation, Caller caller, Object response) {
@@ -81,7 +84,9 @@ final class Visibility {
                     all.majority(),
                     all.hosts(),
                     all.vms().stream().filter(vm -> caller.covers(vm.name())).toList(),
-                    all.moves().stream().filter(move -> caller.covers(move.vm())).toList());
+                    all.moves().stream()
+                            .filter(move -> caller.covers(move.vm()))
+                            .toList());
         }
         if (LISTS.containsKey(operation)) {
             ArrayNode items = Api.JSON.valueToTree(response);

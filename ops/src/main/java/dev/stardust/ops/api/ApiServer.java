@@ -1,6 +1,5 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Dashboard;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -10,6 +9,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
@@ -121,8 +121,12 @@ public final class ApiServer implements AutoCloseable {
         });
         routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"), call.caller())));
         routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
-        routes.on(Dashboard.TICKET, call -> CompletableFuture.completedStage(authenticator.signIns.ticket(call.word(CREDENTIAL))));
-        routes.on(Dashboard.SESSION, call -> CompletableFuture.completedStage(authenticator.signIns.session(call.word(CREDENTIAL))));
+        routes.on(
+                Dashboard.TICKET,
+                call -> CompletableFuture.completedStage(authenticator.signIns.ticket(call.word(CREDENTIAL))));
+        routes.on(
+                Dashboard.SESSION,
+                call -> CompletableFuture.completedStage(authenticator.signIns.session(call.word(CREDENTIAL))));
         new DashboardFiles(authenticator::mayCarryToken).addTo(server);
         routes.operations().forEach(this::serve);
     }
@@ -157,11 +161,7 @@ public final class ApiServer implements AutoCloseable {
             if (operation.answer() == Dashboard.Credential.class) {
                 parameters.put(CREDENTIAL, List.of(authenticator.credential(ctx)));
             }
-            Call<Q> call = new Call<>(
-                    reads ? null : body(ctx, operation.request(), unknown),
-                    parameters,
-                    null,
-                    caller);
+            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters, null, caller);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
             CompletionStage<?> answer =
                     operation.isLong() ? startJob(ctx, operation, call, origin) : ask(operation, call, origin);

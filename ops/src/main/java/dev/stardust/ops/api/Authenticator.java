@@ -1,13 +1,13 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Dashboard;
-import java.time.Instant;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
+import dev.stardust.ops.resource.Dashboard;
 import io.javalin.http.Context;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -78,11 +78,11 @@ final class Authenticator {
                     named.isPresent()
                             ? named.get().whyRejected()
                             : SignIns.isTicket(token)
-                            ? "this sign-in link was already used or has expired: run 'stardust ui' again"
-                            : SignIns.isSession(token)
-                            ? "the session has expired, or the root token was rotated: run 'stardust ui' again"
-                            : "wrong or missing API token: pass the node's token file with --token-file or"
-                                    + " STARDUST_TOKEN_FILE. To use the systemd service, join the group 'stardust' and log in again",
+                                    ? "this sign-in link was already used or has expired: run 'stardust ui' again"
+                                    : SignIns.isSession(token)
+                                            ? "the session has expired, or the root token was rotated: run 'stardust ui' again"
+                                            : "wrong or missing API token: pass the node's token file with --token-file or"
+                                                    + " STARDUST_TOKEN_FILE. To use the systemd service, join the group 'stardust' and log in again",
                     ErrorDetail.Kind.TOKEN_REJECTED.detail());
         });
     }

@@ -1,16 +1,16 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.io.InputStream;
-import java.io.IOException;
-import java.util.function.Predicate;
-import java.util.Map;
-import java.util.regex.Pattern;
+import dev.stardust.cluster.protocol.ErrorCode;
+import io.javalin.Javalin;
 import io.javalin.http.Context;
 import io.javalin.http.HttpStatus;
-import io.javalin.Javalin;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.Map;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Serves the dashboard's page and its files. They hold no data, so they need no token. */
 final class DashboardFiles {
@@ -22,8 +22,8 @@ final class DashboardFiles {
             + " img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
             + " require-trusted-types-for 'script'";
 
-    private static final Map<String, String> TYPES = Map.of(
-            "js", "text/javascript", "css", "text/css", "svg", "image/svg+xml", "txt", "text/plain");
+    private static final Map<String, String> TYPES =
+            Map.of("js", "text/javascript", "css", "text/css", "svg", "image/svg+xml", "txt", "text/plain");
 
     private final Predicate<Context> mayCarryToken;
 
@@ -47,7 +47,8 @@ final class DashboardFiles {
             // The page would ask for a token, and the browser would send it in plain text.
             ctx.status(HttpStatus.FORBIDDEN)
                     .contentType("text/plain")
-                    .result("The dashboard needs TLS from other hosts. Run 'stardust ui', or use an https:// address.\n");
+                    .result(
+                            "The dashboard needs TLS from other hosts. Run 'stardust ui', or use an https:// address.\n");
             return;
         }
         Matcher asset = ASSET.matcher(ctx.path());
@@ -55,7 +56,8 @@ final class DashboardFiles {
         String file = asset.matches() ? asset.group(1) : "index.html";
         try (InputStream in = DashboardFiles.class.getResourceAsStream("/dev/stardust/ops/dashboard/" + file)) {
             if (in == null) {
-                throw new ClusterException(ErrorCode.NOT_FOUND, "the dashboard has no file " + file + ": reload the page");
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND, "the dashboard has no file " + file + ": reload the page");
             }
             ctx.contentType((asset.matches() ? TYPES.get(asset.group(2)) : "text/html") + "; charset=utf-8")
                     .result(in.readAllBytes());

@@ -1,8 +1,5 @@
 package dev.stardust.ops.api;
 
-import java.io.IOException;
-import dev.stardust.ops.resource.Dashboard;
-import java.nio.file.Path;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -12,6 +9,7 @@ import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Encryption;
@@ -38,7 +36,9 @@ import dev.stardust.ops.resource.Usage;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.vm.spec.DeploymentSchema;
+import java.io.IOException;
 import java.lang.reflect.Field;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -102,9 +102,11 @@ final class OpenApi {
     /** Writes the description of all operations to a file, from which the dashboard's types are generated. */
     public static void main(String[] args) throws IOException {
         Routes all = new Routes();
-        constants().keySet().forEach(operation -> all.on(operation, call -> {
-            throw new UnsupportedOperationException();
-        }));
+        constants()
+                .keySet()
+                .forEach(operation -> all.on(operation, call -> {
+                    throw new UnsupportedOperationException();
+                }));
         Api.JSON.writeValue(Path.of(args[0]).toFile(), describe(all));
     }
 

@@ -1,24 +1,24 @@
 package dev.stardust.ops.api;
 
 import dev.stardust.chunk.manifest.Sha256;
-import java.util.HexFormat;
-import java.util.Arrays;
-import java.util.Base64;
+import dev.stardust.ops.resource.Dashboard;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.security.SecureRandom;
-import java.util.List;
-import java.util.LinkedHashMap;
 import java.security.GeneralSecurityException;
-import java.util.Optional;
-import java.util.Map;
-import java.util.function.Supplier;
-import dev.stardust.ops.resource.Dashboard;
-import javax.crypto.Cipher;
-import javax.crypto.spec.SecretKeySpec;
-import javax.crypto.spec.GCMParameterSpec;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import javax.crypto.Cipher;
+import javax.crypto.spec.GCMParameterSpec;
+import javax.crypto.spec.SecretKeySpec;
 
 /**
  * Keeps long-lived tokens out of links and browsers. A ticket stands for a token once. A session token is a token with an
@@ -38,9 +38,12 @@ final class SignIns {
 
     private record Held(String token, Instant expires) {}
 
+    /** @param holder the same for all sessions of one token */
+    private record Ticket(Held held, String holder) {}
+
     private final Supplier<String> rootToken;
     private final Supplier<Instant> clock;
-    private final Map<String, Held> tickets = new LinkedHashMap<>();
+    private final Map<String, Ticket> tickets = new LinkedHashMap<>();
 
     SignIns(Supplier<String> rootToken, Supplier<Instant> clock) {
         this.rootToken = rootToken;
@@ -57,22 +60,24 @@ final class SignIns {
 
     /** Replaces the token's oldest ticket if it has too many. */
     synchronized Dashboard.Credential ticket(String token) {
-        tickets.values().removeIf(this::hasExpired);
+        tickets.values().removeIf(old -> hasExpired(old.held()));
+        String holder = tokenIn(token).orElse(token);
         List<String> own = tickets.keySet().stream()
-                .filter(ticket -> tickets.get(ticket).token().equals(token))
+                .filter(ticket -> tickets.get(ticket).holder().equals(holder))
                 .toList();
         if (own.size() >= MAX_TICKETS_PER_TOKEN) {
             tickets.remove(own.get(0));
         }
         String ticket = TICKET + HexFormat.of().formatHex(random(TICKET_BYTES));
         Held held = new Held(token, clock.get().plus(TICKET_LIFE));
-        tickets.put(hash(ticket), held);
+        tickets.put(hash(ticket), new Ticket(held, holder));
         return new Dashboard.Credential(ticket, held.expires().toString());
     }
 
     /** Uses up a ticket, and returns its token. */
     synchronized Optional<String> redeem(String ticket) {
         return Optional.ofNullable(tickets.remove(hash(ticket)))
+                .map(Ticket::held)
                 .filter(held -> !hasExpired(held))
                 .map(Held::token);
     }
@@ -84,9 +89,13 @@ final class SignIns {
         try {
             byte[] sealed = cipher(Cipher.ENCRYPT_MODE, nonce)
                     .doFinal((held.expires() + " " + held.token()).getBytes(StandardCharsets.UTF_8));
-            byte[] all = ByteBuffer.allocate(NONCE_BYTES + sealed.length).put(nonce).put(sealed).array();
+            byte[] all = ByteBuffer.allocate(NONCE_BYTES + sealed.length)
+                    .put(nonce)
+                    .put(sealed)
+                    .array();
             return new Dashboard.Credential(
-                    SESSION + Base64.getUrlEncoder().withoutPadding().encodeToString(all), held.expires().toString());
+                    SESSION + Base64.getUrlEncoder().withoutPadding().encodeToString(all),
+                    held.expires().toString());
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException(e);
         }

@@ -110,7 +110,8 @@ final class DeployFiles {
                 profiles,
                 name,
                 "container".equals(runtime),
-                file -> file.equals(first) ? text : TextFiles.read(file), false));
+                file -> file.equals(first) ? text : TextFiles.read(file),
+                false));
         compose.warnings().forEach(warning -> context.err().println("warning: " + Printable.of(warning)));
         return new Source(first, text, compose);
     }

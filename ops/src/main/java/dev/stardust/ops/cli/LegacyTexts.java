@@ -2,7 +2,6 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.ops.resource.Nodes;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -32,8 +31,6 @@ final class LegacyTexts {
     static boolean restartPending(JsonNode vm) {
         return vm.path("reason").asText().contains(" follows after ");
     }
-
-    
 
     /** An older agent responds to an unknown option only with its usage. */
     static boolean agentLacksOption(String stderr) {

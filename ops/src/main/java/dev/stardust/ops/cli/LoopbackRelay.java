@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.cluster.background.Background;
-import java.net.InetAddress;
 import java.io.IOException;
-import java.net.Socket;
+import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.util.concurrent.Semaphore;
 
 /** Accepts plain connections on loopback, and carries each to a node over TLS. It adds no token. */

@@ -3,10 +3,8 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
-import dev.stardust.ops.resource.Nodes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Supplier;
 
 /** The checks of {@code stardust doctor} that compare a host with this machine. */

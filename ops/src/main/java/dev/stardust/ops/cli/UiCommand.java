@@ -1,15 +1,15 @@
 package dev.stardust.ops.cli;
 
-import java.io.PrintWriter;
+import dev.stardust.ops.resource.Dashboard;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.Model.CommandSpec;
-import dev.stardust.ops.resource.Dashboard;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
 @Command(
         name = "ui",
@@ -29,7 +29,10 @@ final class UiCommand implements Callable<Integer> {
     @Option(names = "--no-open", description = "Print the link, but do not start a browser.")
     private boolean noOpen;
 
-    @Option(names = "--port", paramLabel = "PORT", description = "Listen on this local port if a relay is needed (default: a free port).")
+    @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            description = "Listen on this local port if a relay is needed (default: a free port).")
     private int port;
 
     @Spec
@@ -62,7 +65,8 @@ final class UiCommand implements Callable<Integer> {
             return 0;
         } catch (IOException e) {
             throw new CliException(
-                    CliException.REFUSED, "cannot listen on port " + port + ": " + e.getMessage() + ". Choose another --port");
+                    CliException.REFUSED,
+                    "cannot listen on port " + port + ": " + e.getMessage() + ". Choose another --port");
         }
     }
 
@@ -73,7 +77,8 @@ final class UiCommand implements Callable<Integer> {
             throw e.exitCode() == CliException.NOT_FOUND
                     ? new CliException(
                             CliException.REFUSED,
-                            "the node at " + client.address() + " runs an older version without a dashboard: upgrade it, or choose another with --node")
+                            "the node at " + client.address()
+                                    + " runs an older version without a dashboard: upgrade it, or choose another with --node")
                     : e;
         }
     }

@@ -1,12 +1,12 @@
 package dev.stardust.ops.compose;
 
-import java.nio.charset.StandardCharsets;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 
 /** Decodes text in UTF-8 or UTF-16, with or without a byte order mark. */
 public final class EncodedText {

@@ -153,7 +153,9 @@ final class Project {
     /** Returns the regular file that a value names. */
     Path existing(Value path) {
         Path file = Path.of(path.string());
-        if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
+        // A value with the tag !reset has not been checked yet.
+        boolean outside = options.uploaded() && !file.normalize().startsWith(options.directory());
+        if (outside || !Files.isRegularFile(file) || !Files.isReadable(file)) {
             throw path.error("cannot read the file " + shown(file) + ": check its path and permissions");
         }
         return file;

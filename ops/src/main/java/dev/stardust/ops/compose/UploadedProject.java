@@ -1,29 +1,42 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
-import java.util.Set;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.nio.file.StandardOpenOption;
-import java.util.List;
-import java.nio.file.Files;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.Optional;
-import java.util.Map;
-import java.io.IOException;
-import java.nio.file.Path;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Dashboard;
+import java.io.IOException;
 import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 
 /** Translates a Compose project whose files came in a request. */
 public final class UploadedProject {
     private static final int MAX_FILES = 2_000;
     private static final int MAX_PATH = 500;
+    private static final int MAX_DEPTH = 16;
+
+    /** Limits the text that is parsed. A file counts each time that a service names it. */
+    private static final long MAX_TEXT_BYTES = 1 << 20;
+
+    private static final int MAX_TEXT_FILES = 500;
     private static final long MAX_VALUE_BYTES = 8 << 20;
 
-    private UploadedProject() {}
+    private final Path root;
+    private long textBytes;
+    private int textFiles;
+
+    private UploadedProject(Path root) {
+        this.root = root;
+    }
 
     /** Blocks. The files exist below {@code temporary} only during the call. */
     public static Dashboard.Converted convert(Dashboard.Project project, Path temporary) throws IOException {
@@ -39,14 +52,26 @@ public final class UploadedProject {
                     .map(file -> root.relativize(below(root, file)))
                     .toList();
             Translation translation = Translation.of(new ComposeOptions(
-                    files, root, Map.of(), List.of(), List.of(), null, project.container(), file -> read(root, file), true));
+                    files,
+                    root,
+                    Map.of(),
+                    List.of(),
+                    List.of(),
+                    null,
+                    project.container(),
+                    new UploadedProject(root)::read,
+                    true));
             return describe(project, translation, root);
         }
     }
 
     private static Path below(Path directory, String path) {
-        if (path == null || path.length() > MAX_PATH || ("/" + path + "/").matches("(?s).*(/\\.{0,2}/|\\p{Cntrl}).*")) {
-            throw usage("each path of a project must be relative, without '.' or '..', and have at most " + MAX_PATH + " characters");
+        if (path == null
+                || path.length() > MAX_PATH
+                || path.split("/", -1).length > MAX_DEPTH
+                || ("/" + path + "/").matches("(?s).*(/\\.{0,2}/|\\p{Cntrl}).*")) {
+            throw usage("each path of a project must be relative, without '.' or '..', and have at most " + MAX_DEPTH
+                    + " parts and " + MAX_PATH + " characters");
         }
         return directory.resolve(path);
     }
@@ -63,33 +88,46 @@ public final class UploadedProject {
         } catch (FileSystemException e) {
             throw usage("cannot store the project's file " + file.path() + ": its name is too long, or is used twice");
         }
-        Files.setPosixFilePermissions(path, PosixFilePermissions.fromString(file.executable() ? "rwxr-xr-x" : "rw-r--r--"));
+        Files.setPosixFilePermissions(
+                path, PosixFilePermissions.fromString(file.executable() ? "rwxr-xr-x" : "rw-r--r--"));
         for (Path parent = path.getParent(); parent.startsWith(root); parent = parent.getParent()) {
             Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwxr-xr-x"));
         }
     }
 
-    private static String read(Path root, Path file) {
-        Path shown = root.relativize(root.resolve(file));
+    private String read(Path file) {
+        Path shown = root.relativize(root.resolve(file).normalize());
         try {
-            return EncodedText.decode(shown, Files.readAllBytes(root.resolve(file)));
+            if (shown.startsWith("..")) {
+                throw new NoSuchFileException(shown.toString());
+            }
+            textBytes += Files.size(root.resolve(shown));
+            if (textBytes > MAX_TEXT_BYTES || ++textFiles > MAX_TEXT_FILES) {
+                throw usage("the project's Compose files and files of variables exceed " + (MAX_TEXT_BYTES >> 20)
+                        + " MiB or " + MAX_TEXT_FILES + " uses: use 'stardust deploy' for this project");
+            }
+            return EncodedText.decode(shown, Files.readAllBytes(root.resolve(shown)));
         } catch (IOException e) {
             throw usage("the project has no file " + shown + ": choose the whole directory of the project");
         }
     }
 
-    private static Dashboard.Converted describe(Dashboard.Project project, Translation translation, Path root) throws IOException {
+    private static Dashboard.Converted describe(Dashboard.Project project, Translation translation, Path root)
+            throws IOException {
         translation.directories().stream().findFirst().ifPresent(directory -> {
-            throw usage("a service writes to the directory ./" + root.relativize(directory)
-                    + ", which would have to be on a host: add ':ro', use a volume, or run 'stardust deploy' on that host");
+            throw usage(
+                    "a service writes to the directory ./" + root.relativize(directory)
+                            + ", which would have to be on a host: add ':ro', use a volume, or run 'stardust deploy' on that host");
         });
         Set<Dashboard.NeededImage> images = new LinkedHashSet<>();
         for (ServiceImage image : translation.images()) {
             if (image.build() != null) {
-                throw usage("the image of service " + image.service() + " must be built: use 'stardust deploy' for this project");
+                throw usage("the image of service " + image.service()
+                        + " must be built: use 'stardust deploy' for this project");
             }
             lookUp(project.images(), image.reference()).ifPresent(image::rename);
-            images.add(new Dashboard.NeededImage(image.reference(), image.name(), !image.policy().equals("never")));
+            images.add(new Dashboard.NeededImage(
+                    image.reference(), image.name(), !image.policy().equals("never")));
         }
         List<Dashboard.NeededValue> values = new ArrayList<>();
         long bytes = 0;
@@ -98,14 +136,16 @@ public final class UploadedProject {
             byte[] data = value.read();
             bytes += data.length;
             if (bytes > MAX_VALUE_BYTES) {
-                throw usage("the services mount more than " + (MAX_VALUE_BYTES >> 20) + " MiB of files: use 'stardust deploy' for this project");
+                throw usage("the services mount more than " + (MAX_VALUE_BYTES >> 20)
+                        + " MiB of files: use 'stardust deploy' for this project");
             }
             values.add(new Dashboard.NeededValue(value.name(), data, value.directory()));
         }
         List<String> notes = new ArrayList<>(translation.warnings());
         notes.addAll(translation.limits());
 
-        return new Dashboard.Converted(translation.text(), List.copyOf(images), values, List.copyOf(translation.externalVolumes()), notes);
+        return new Dashboard.Converted(
+                translation.text(), List.copyOf(images), values, List.copyOf(translation.externalVolumes()), notes);
     }
 
     private static Optional<String> lookUp(Map<String, String> map, String key) {

@@ -1,11 +1,11 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.scheduler.actor.LiveChanges;

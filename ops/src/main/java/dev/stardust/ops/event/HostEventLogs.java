@@ -1,11 +1,10 @@
 package dev.stardust.ops.event;
 
-import dev.stardust.cluster.event.EventWatch;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.concurrent.ConcurrentHashMap;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventDesk.Page;
+import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
@@ -13,6 +12,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
@@ -90,7 +90,11 @@ public final class HostEventLogs implements EventFollower.Logs {
 
     private void watch(String host, long after, Page page) {
         Member member = node.get();
-        if (member.catalog().now().find(Kind.HOSTS, host).filter(entry -> entry.level() >= HostEntry.DASHBOARD_LEVEL).isPresent()) {
+        if (member.catalog()
+                .now()
+                .find(Kind.HOSTS, host)
+                .filter(entry -> entry.level() >= HostEntry.DASHBOARD_LEVEL)
+                .isPresent()) {
             CompletableFuture<Boolean> changed = member.hosts()
                     .<EventWatch.Await, EventWatch.Latest>ask(
                             host,

@@ -1,18 +1,18 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.file.SealedJson;
-import java.nio.file.Files;
-import java.util.stream.Stream;
-import java.util.LinkedHashMap;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.util.List;
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.util.Map;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
+import dev.stardust.chunk.file.SealedJson;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 
 /**
  * The load of a host and its VMs: every sample of the last hour, and five-minute means of the last day. Thread-safe.
@@ -129,7 +129,8 @@ public final class LoadHistory {
     void save(Path file) throws IOException {
         Map<String, Series> copy = new LinkedHashMap<>();
         synchronized (this) {
-            series.forEach((name, own) -> copy.put(name, new Series(own.samples().clone(), own.means().clone())));
+            series.forEach((name, own) ->
+                    copy.put(name, new Series(own.samples().clone(), own.means().clone())));
         }
         SealedJson.write(file, KIND, VERSION, new Stored(copy));
     }

@@ -1,30 +1,30 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.memory.VmMemory;
-import dev.stardust.vm.catalog.CpuUseEntry;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.scheduler.load.CpuMeter;
+import dev.stardust.scheduler.load.CpuReport;
 import dev.stardust.scheduler.placement.HostCpus;
+import dev.stardust.vm.catalog.CpuUseEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
-import java.io.UncheckedIOException;
-import java.io.IOException;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.cluster.background.Background;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.LoggerFactory;
-import dev.stardust.scheduler.load.CpuReport;
 import dev.stardust.vm.catalog.Picture;
-import java.util.List;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.vm.worker.Workers;
-import dev.stardust.cluster.background.Lane;
-import java.nio.file.Path;
-import dev.stardust.scheduler.load.CpuMeter;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.memory.MemoryMeter;
-import org.slf4j.Logger;
+import dev.stardust.vm.memory.VmMemory;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import java.time.Instant;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Fills this host's {@link LoadHistory}, and serves it to other hosts at {@code /user/history}.
@@ -72,7 +72,8 @@ public final class LoadRecorder implements AutoCloseable {
             } catch (IOException e) {
                 LOG.warn("the plots of this host start empty: {}", e.getMessage());
             }
-            lane.every(FIRST_SAMPLE_MS, TimeUnit.SECONDS.toMillis(LoadHistory.STEP_S), "measuring the load", this::sample);
+            lane.every(
+                    FIRST_SAMPLE_MS, TimeUnit.SECONDS.toMillis(LoadHistory.STEP_S), "measuring the load", this::sample);
             lane.every(SAVE_MS, "saving the load history", this::save);
         });
     }
@@ -91,7 +92,9 @@ public final class LoadRecorder implements AutoCloseable {
         long nowS = nowS();
         MemoryMeter.Sample used = memory.measure();
         int capacity = picture.find(Kind.HOSTS, host).map(HostEntry::cpus).orElse(0) * HostCpus.MILLICORES;
-        int waiting = sample.vms().values().stream().mapToInt(CpuUseEntry.Use::waiting).sum();
+        int waiting = sample.vms().values().stream()
+                .mapToInt(CpuUseEntry.Use::waiting)
+                .sum();
         history.expire(nowS);
         history.add(
                 LoadHistory.HOST,
@@ -101,7 +104,8 @@ public final class LoadRecorder implements AutoCloseable {
             if (own != null) {
                 history.add(
                         LoadHistory.nameOf(vm, picture.idOf(vm)),
-                        new LoadHistory.Point(nowS, use.used(), use.waiting(), mib(own.privateBytes()), mib(own.sharedBytes())));
+                        new LoadHistory.Point(
+                                nowS, use.used(), use.waiting(), mib(own.privateBytes()), mib(own.sharedBytes())));
             }
         });
     }

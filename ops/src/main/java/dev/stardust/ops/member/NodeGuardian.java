@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.chunk.ring.ChunkShards;
 import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Scheduler;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;

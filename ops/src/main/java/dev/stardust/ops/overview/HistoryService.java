@@ -1,23 +1,23 @@
 package dev.stardust.ops.overview;
 
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.Comparator;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.TreeMap;
-import java.util.Map;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.member.LoadHistory;
 import dev.stardust.ops.member.LoadRecorder;
-import java.util.concurrent.CompletableFuture;
-import java.util.Set;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import dev.stardust.ops.resource.Dashboard;
-import dev.stardust.ops.member.Member;
-import java.time.Duration;
 
 /** Collects the load over time from the hosts that have recorded it. */
 public record HistoryService(Supplier<Member> node) {
@@ -48,20 +48,28 @@ public record HistoryService(Supplier<Member> node) {
         long seconds = asked == 0 ? LoadHistory.HOUR_S : asked;
         Map<String, CompletableFuture<LoadRecorder.Points>> responses = new TreeMap<>();
         hosts.forEach(host -> responses.put(picture.hostName(host), ask(picture, host, series, seconds)));
-        return CompletableFuture.allOf(responses.values().toArray(CompletableFuture[]::new)).thenApply(done -> {
-            List<Dashboard.Point> points = new ArrayList<>();
-            List<String> silent = new ArrayList<>();
-            responses.forEach((host, response) -> {
-                if (response.join() == null) {
-                    silent.add(host);
-                } else {
-                    response.join().points().forEach(point -> points.add(new Dashboard.Point(
-                            point.timeS(), host, point.cpu(), point.waiting(), point.memory(), point.shared())));
-                }
-            });
-            points.sort(Comparator.comparingLong(Dashboard.Point::timeS));
-            return new Dashboard.History(LoadHistory.stepS(seconds), points, silent);
-        });
+        return CompletableFuture.allOf(responses.values().toArray(CompletableFuture[]::new))
+                .thenApply(done -> {
+                    List<Dashboard.Point> points = new ArrayList<>();
+                    List<String> silent = new ArrayList<>();
+                    responses.forEach((host, response) -> {
+                        if (response.join() == null) {
+                            silent.add(host);
+                        } else {
+                            response.join()
+                                    .points()
+                                    .forEach(point -> points.add(new Dashboard.Point(
+                                            point.timeS(),
+                                            host,
+                                            point.cpu(),
+                                            point.waiting(),
+                                            point.memory(),
+                                            point.shared())));
+                        }
+                    });
+                    points.sort(Comparator.comparingLong(Dashboard.Point::timeS));
+                    return new Dashboard.History(LoadHistory.stepS(seconds), points, silent);
+                });
     }
 
     /** The result is null if the host does not respond. */
@@ -69,9 +77,14 @@ public record HistoryService(Supplier<Member> node) {
         if (!picture.living().contains(host) || picture.hosts().get(host).level() < HostEntry.DASHBOARD_LEVEL) {
             return CompletableFuture.completedFuture(null);
         }
-        return node.get().hosts()
+        return node.get()
+                .hosts()
                 .<LoadRecorder.Query, LoadRecorder.Points>ask(
-                        host, LoadRecorder.NAME, TIMEOUT, "reading the load history", replyTo -> new LoadRecorder.Query(series, seconds, replyTo))
+                        host,
+                        LoadRecorder.NAME,
+                        TIMEOUT,
+                        "reading the load history",
+                        replyTo -> new LoadRecorder.Query(series, seconds, replyTo))
                 .exceptionally(silent -> null)
                 .toCompletableFuture();
     }

@@ -1,25 +1,25 @@
 package dev.stardust.ops.overview;
 
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.ops.cluster.HostList;
 import dev.stardust.cluster.ring.Zones;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
-import java.util.Collection;
 import dev.stardust.ops.cluster.ClusterStatus;
-import java.util.concurrent.TimeUnit;
+import dev.stardust.ops.cluster.HostList;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.vm.catalog.Picture;
-import java.util.concurrent.CompletionStage;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.ops.vm.MoveViews;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Picture;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import dev.stardust.ops.resource.Dashboard;
-import dev.stardust.ops.member.Member;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Describes the hosts, VMs and moves of the cluster for a map. Thread-safe. */
 public final class OverviewService {
@@ -50,15 +50,22 @@ public final class OverviewService {
         return ClusterStatus.shown(member, cutOff).thenCompose(picture -> {
             Collection<String> names = only.isEmpty()
                     ? picture.vms().keySet()
-                    : only.stream().distinct().filter(picture.vms()::containsKey).toList();
+                    : only.stream()
+                            .distinct()
+                            .filter(picture.vms()::containsKey)
+                            .toList();
             return vms.list(picture, names)
                     .thenCombine(refreshLoads(picture), (listed, refreshed) -> listed)
-                    .thenCombine(moves.running(picture), (listed, moving) -> new Dashboard.Overview(
-                            picture.hostName(member.identity().hostId()),
-                            !cutOff,
-                            HostView.of(picture).stream().map(host -> host(member, picture, host, cutOff)).toList(),
-                            Stream.of(listed).map(OverviewService::vm).toList(),
-                            moving));
+                    .thenCombine(
+                            moves.running(picture),
+                            (listed, moving) -> new Dashboard.Overview(
+                                    picture.hostName(member.identity().hostId()),
+                                    !cutOff,
+                                    HostView.of(picture).stream()
+                                            .map(host -> host(member, picture, host, cutOff))
+                                            .toList(),
+                                    Stream.of(listed).map(OverviewService::vm).toList(),
+                                    moving));
         });
     }
 
@@ -69,7 +76,8 @@ public final class OverviewService {
         loadsAskedNs = System.nanoTime();
         return history.latest(picture)
                 .thenAccept(latest -> loads = latest.points().stream()
-                        .collect(Collectors.toMap(Dashboard.Point::host, Dashboard.Point::cpuMillicores, (earlier, later) -> later)))
+                        .collect(Collectors.toMap(
+                                Dashboard.Point::host, Dashboard.Point::cpuMillicores, (earlier, later) -> later)))
                 .toCompletableFuture()
                 .copy()
                 .completeOnTimeout(null, LOAD_WAIT_MS, TimeUnit.MILLISECONDS);

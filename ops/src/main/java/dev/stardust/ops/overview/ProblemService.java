@@ -1,31 +1,36 @@
 package dev.stardust.ops.overview;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.Role;
+import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.status.ClusterChecks;
+import dev.stardust.ops.status.StatusChecks;
 import java.util.ArrayList;
 import java.util.Comparator;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletionException;
-import dev.stardust.ops.resource.Deployments;
-import dev.stardust.ops.resource.Vms;
-import dev.stardust.ops.resource.Nodes;
+import java.util.HashMap;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.ops.api.Caller;
+import java.util.Map;
 import java.util.Set;
-import java.util.function.Supplier;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Operation;
-import dev.stardust.ops.resource.Checks.Finding;
-import dev.stardust.ops.resource.Usage;
-import dev.stardust.ops.resource.Volumes;
-import dev.stardust.ops.status.StatusChecks;
-import dev.stardust.ops.status.ClusterChecks;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 
 /** Runs the checks of {@code stardust doctor} that concern the cluster, as far as a caller may see their results. */
-public record ProblemService(Supplier<Member> node, Requests requests) {
+public final class ProblemService {
     /** A limited token sees only its own items of these lists, and no other check. */
-    private static final Set<Operation<?, ?>> FOR_LIMITED = Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST);
+    private static final Set<Operation<?, ?>> FOR_LIMITED =
+            Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST);
 
     /** Measures every disk of the cluster, which is too slow for a page that asks repeatedly. */
     private static final Operation<?, ?> TOO_SLOW = Usage.GET;
@@ -35,7 +40,36 @@ public record ProblemService(Supplier<Member> node, Requests requests) {
         <R> CompletionStage<R> get(Operation<Void, R> operation);
     }
 
-    public CompletionStage<Finding[]> problems(Caller caller) {
+    /** The callers with equal rights, who see the same problems. */
+    private record Audience(Role role, String prefix) {}
+
+    private final Requests requests;
+
+    /** The checks block, and some of them need the node's pool for files. */
+    private final Lane lane = Background.shared().lane("problems", 2);
+
+    /** The checks that have not started yet. All who ask meanwhile share one, so many pages cost little more than one. */
+    private final Map<Audience, CompletableFuture<Finding[]>> waiting = new HashMap<>();
+
+    public ProblemService(Requests requests) {
+        this.requests = requests;
+    }
+
+    public synchronized CompletionStage<Finding[]> problems(Caller caller) {
+        return waiting.computeIfAbsent(
+                        new Audience(caller.role(), caller.prefix()),
+                        audience -> CompletableFuture.supplyAsync(
+                                () -> {
+                                    synchronized (this) {
+                                        waiting.remove(audience);
+                                    }
+                                    return check(caller);
+                                },
+                                lane))
+                .copy();
+    }
+
+    private Finding[] check(Caller caller) {
         StatusChecks.Api api = new StatusChecks.Api() {
             @Override
             public <R> R get(Operation<Void, R> operation) {
@@ -58,10 +92,10 @@ public record ProblemService(Supplier<Member> node, Requests requests) {
                 return caller.covers(name);
             }
         };
-        return node.get().withFiles(() -> find(api, caller).stream()
+        return find(api, caller).stream()
                 .filter(finding -> !finding.status().equals("ok"))
                 .sorted(Comparator.comparing(finding -> !finding.status().equals("error")))
-                .toArray(Finding[]::new));
+                .toArray(Finding[]::new);
     }
 
     private static List<Finding> find(StatusChecks.Api api, Caller caller) {
@@ -73,7 +107,8 @@ public record ProblemService(Supplier<Member> node, Requests requests) {
         for (Nodes.Host host : api.get(Nodes.HOSTS)) {
             if (!host.state().equals("alive")) {
                 Finding absent = ClusterChecks.absent(host);
-                findings.add(new Finding(absent.check(), absent.status(), host.name() + ": " + absent.message(), absent.fix()));
+                findings.add(new Finding(
+                        absent.check(), absent.status(), host.name() + ": " + absent.message(), absent.fix()));
             }
         }
         findings.addAll(StatusChecks.all(api, "stardust up"));

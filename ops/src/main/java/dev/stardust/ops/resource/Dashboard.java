@@ -1,9 +1,9 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.actor.VmState;
-import java.util.Map;
+import dev.stardust.vm.catalog.HostState;
 import java.util.List;
+import java.util.Map;
 
 /** The API operations that the dashboard adds: a compact view of the cluster, its problems, load over time, and sign-in. */
 public final class Dashboard {
@@ -15,7 +15,9 @@ public final class Dashboard {
             .forViewers();
 
     public static final Operation<Void, Checks.Finding[]> PROBLEMS = Operation.get(
-                    "/problems", Checks.Finding[].class, "List the problems of the cluster, errors first, each with its remedy.")
+                    "/problems",
+                    Checks.Finding[].class,
+                    "List the problems of the cluster, errors first, each with its remedy.")
             .forViewers();
 
     public static final Operation<Void, LastMove> LAST_MOVE = Operation.get(
@@ -75,7 +77,11 @@ public final class Dashboard {
      * @param majority whether that node reaches a majority of the voters; otherwise this is the last known state
      */
     public record Overview(
-            @Needed String node, boolean majority, @Needed List<Host> hosts, @Needed List<Vm> vms, @Needed List<Move> moves) {}
+            @Needed String node,
+            boolean majority,
+            @Needed List<Host> hosts,
+            @Needed List<Vm> vms,
+            @Needed List<Move> moves) {}
 
     /**
      * A host and its load.
@@ -102,7 +108,11 @@ public final class Dashboard {
     public record Vm(
             @Needed String name,
             @Needed String host,
-            @Needed @OneOf(constants = VmState.class, value = {"lost", "unknown"}) String state,
+            @Needed
+                    @OneOf(
+                            constants = VmState.class,
+                            value = {"lost", "unknown"})
+                    String state,
             int memoryMib,
             @OneOf({"starting", "healthy", "unhealthy"}) String health,
             String deployment,
@@ -135,7 +145,8 @@ public final class Dashboard {
      * @param memoryMib a VM's private memory, or the memory of a host's VMs and their workers
      * @param sharedMib the shared memory that a VM maps; 0 for a host
      */
-    public record Point(long timeS, @Needed String host, int cpuMillicores, int waitingMillicores, int memoryMib, int sharedMib) {}
+    public record Point(
+            long timeS, @Needed String host, int cpuMillicores, int waitingMillicores, int memoryMib, int sharedMib) {}
 
     /** A bearer token, and its expiry in ISO 8601 format. */
     public record Credential(@Needed String token, @Needed String expires) {
@@ -175,7 +186,11 @@ public final class Dashboard {
      * @param notes warnings, and which services cannot migrate or fail over
      */
     public record Converted(
-            @Needed String text, @Needed List<NeededImage> images, @Needed List<NeededValue> values, @Needed List<String> volumes, @Needed List<String> notes) {}
+            @Needed String text,
+            @Needed List<NeededImage> images,
+            @Needed List<NeededValue> values,
+            @Needed List<String> volumes,
+            @Needed List<String> notes) {}
 
     /**
      * An image of a project.

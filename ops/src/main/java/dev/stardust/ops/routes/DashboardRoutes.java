@@ -1,20 +1,24 @@
 package dev.stardust.ops.routes;
 
-import java.util.Map;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.ops.deployment.ProjectConverter;
-import dev.stardust.ops.overview.HistoryService;
-import dev.stardust.ops.vm.MoveViews;
-import dev.stardust.ops.overview.ProblemService;
-import dev.stardust.ops.overview.OverviewService;
-import dev.stardust.ops.resource.Dashboard;
-import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.deployment.ProjectConverter;
+import dev.stardust.ops.overview.HistoryService;
+import dev.stardust.ops.overview.OverviewService;
+import dev.stardust.ops.overview.ProblemService;
+import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.vm.MoveViews;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests that the dashboard adds. */
 record DashboardRoutes(
-        OverviewService overview, ProblemService problems, MoveViews moves, HistoryService history, ProjectConverter projects) {
+        OverviewService overview,
+        ProblemService problems,
+        MoveViews moves,
+        HistoryService history,
+        ProjectConverter projects) {
     void addTo(Routes routes) {
         routes.on(Dashboard.OVERVIEW, call -> overview.overview(call.all("vm")))
                 .on(Dashboard.PROBLEMS, call -> problems.problems(call.caller()))

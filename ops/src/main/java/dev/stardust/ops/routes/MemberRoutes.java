@@ -1,10 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.deployment.ProjectConverter;
-import dev.stardust.ops.overview.ProblemService;
-import dev.stardust.ops.overview.OverviewService;
-import dev.stardust.ops.overview.HistoryService;
-import dev.stardust.ops.vm.MoveViews;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.Routes;
@@ -29,6 +24,7 @@ import dev.stardust.ops.cluster.TierService;
 import dev.stardust.ops.deployment.DeploymentChanges;
 import dev.stardust.ops.deployment.DeploymentService;
 import dev.stardust.ops.deployment.DeploymentViews;
+import dev.stardust.ops.deployment.ProjectConverter;
 import dev.stardust.ops.deployment.SpecResolver;
 import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.event.EventService;
@@ -51,6 +47,9 @@ import dev.stardust.ops.input.UploadStore;
 import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.overview.HistoryService;
+import dev.stardust.ops.overview.OverviewService;
+import dev.stardust.ops.overview.ProblemService;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.secret.SecretRolls;
@@ -65,6 +64,7 @@ import dev.stardust.ops.vm.HardwareEdits;
 import dev.stardust.ops.vm.KernelChange;
 import dev.stardust.ops.vm.MemoryService;
 import dev.stardust.ops.vm.MigrationService;
+import dev.stardust.ops.vm.MoveViews;
 import dev.stardust.ops.vm.NetworkService;
 import dev.stardust.ops.vm.SecureBootService;
 import dev.stardust.ops.vm.VmResizer;
@@ -167,7 +167,7 @@ public final class MemberRoutes {
         HistoryService history = new HistoryService(node);
         new DashboardRoutes(
                         new OverviewService(node, vms, moves, history),
-                        new ProblemService(node, DashboardRoutes.requestsOf(routes)),
+                        new ProblemService(DashboardRoutes.requestsOf(routes)),
                         moves,
                         history,
                         new ProjectConverter(settings, node))

@@ -2,7 +2,6 @@ package dev.stardust.ops.snapshot;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.CopyNetworks;
 import dev.stardust.ops.deployment.VmStarter;
@@ -10,6 +9,7 @@ import dev.stardust.ops.input.Names;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;

@@ -1,13 +1,10 @@
 package dev.stardust.ops.status;
 
-import dev.stardust.ops.launch.ProductVersion;
-import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Nodes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Supplier;
 
 /** The checks of {@code stardust doctor} and the dashboard that read the cluster's status. */
 public final class ClusterChecks {
@@ -75,9 +72,7 @@ public final class ClusterChecks {
                 return Finding.warning(
                         "copies",
                         single + "; replication from " + host.host() + " is stalled: " + host.problem(),
-                        (LegacyCopying.isDisabled(host)
-                                        ? "stardust up --copy-mibs 64"
-                                        : "stardust down && stardust up")
+                        (LegacyCopying.isDisabled(host) ? "stardust up --copy-mibs 64" : "stardust down && stardust up")
                                 + "  # on " + host.host());
             }
         }

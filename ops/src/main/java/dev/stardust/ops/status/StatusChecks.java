@@ -60,7 +60,9 @@ public final class StatusChecks {
         StatusChecks checks = new StatusChecks(api);
         checks.check("hosts", "node ls", Nodes.HOSTS, StatusChecks::hosts);
         checks.check("kernel", "kernel ls", Images.KERNELS, kernels -> kernel(kernels, up));
-        checks.check("vms", "ps -a", Vms.LIST, vms -> Stream.of(vms).filter(vm -> api.shows(vm.name())).flatMap(StatusChecks::vm));
+        checks.check("vms", "ps -a", Vms.LIST, vms -> Stream.of(vms)
+                .filter(vm -> api.shows(vm.name()))
+                .flatMap(StatusChecks::vm));
         checks.check("deployments", "deployment ls", Deployments.LIST, checks::deployments);
         checks.check("volumes", "volume ls", Volumes.LIST, checks::volumes);
         checks.check("tiers", "tier status", Tiers.STATUS, StatusChecks::tiers);
@@ -147,7 +149,8 @@ public final class StatusChecks {
 
     private Stream<Problem> volumes(Volumes.Volume[] volumes) {
         return Stream.of(volumes)
-                .filter(volume -> api.shows(volume.name()) && volume.copies() != null
+                .filter(volume -> api.shows(volume.name())
+                        && volume.copies() != null
                         && Set.of("unavailable", "degraded")
                                 .contains(volume.copies().state()))
                 .map(volume -> new Problem(

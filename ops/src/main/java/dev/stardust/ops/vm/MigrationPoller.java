@@ -161,6 +161,13 @@ record MigrationPoller(Member member, Subject attempt, String fromName, String t
     }
 
     private static Vms.Going currentRound(RoundSoFar round) {
-        return round == null ? null : new Vms.Going(round.round(), round.percent(), round.leftMs(), round.bytes(), round.bytes() == null ? null : round.done());
+        return round == null
+                ? null
+                : new Vms.Going(
+                        round.round(),
+                        round.percent(),
+                        round.leftMs(),
+                        round.bytes(),
+                        round.bytes() == null ? null : round.done());
     }
 }

@@ -1,13 +1,13 @@
 package dev.stardust.ops.vm;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.Resizes.Attachment;
 import dev.stardust.ops.resource.Resizes.Resized;
+import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.vm.catalog.DeviceEdits;
 import dev.stardust.vm.catalog.HostEntry;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.vm;
 
-import java.util.Collection;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.member.Member;
@@ -23,6 +22,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -41,7 +41,10 @@ public record VmService(Supplier<Member> node) {
     }
 
     public CompletionStage<Vm[]> list() {
-        return node.get().catalog().shown().thenCompose(picture -> list(picture, picture.vms().keySet()));
+        return node.get()
+                .catalog()
+                .shown()
+                .thenCompose(picture -> list(picture, picture.vms().keySet()));
     }
 
     /** Describes existing VMs. Only their hosts are asked. */

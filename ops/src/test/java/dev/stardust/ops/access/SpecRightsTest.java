@@ -1,7 +1,5 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.rights.WorkerGroups;
-import dev.stardust.ops.rights.SpecRights;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -18,6 +16,8 @@ import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.rights.SpecRights;
+import dev.stardust.ops.rights.WorkerGroups;
 import dev.stardust.ops.snapshot.RecordFields;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.Kind;

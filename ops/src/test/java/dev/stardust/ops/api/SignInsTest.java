@@ -1,9 +1,10 @@
 package dev.stardust.ops.api;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import java.time.Instant;
 
 class SignInsTest {
     private final String root = "root token";
@@ -25,7 +26,7 @@ class SignInsTest {
         String others = signIns.ticket("other").token();
         String oldest = signIns.ticket("mine").token();
         for (int i = 0; i < SignIns.MAX_TICKETS_PER_TOKEN; i++) {
-            signIns.ticket("mine");
+            signIns.ticket(signIns.session("mine").token());
         }
         assertEquals(Optional.empty(), signIns.redeem(oldest));
         assertEquals(Optional.of("other"), signIns.redeem(others));

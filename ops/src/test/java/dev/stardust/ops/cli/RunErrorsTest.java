@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.compose.EncodedText;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.compose.EncodedText;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -33,7 +33,8 @@ class RunErrorsTest {
         }
         assertEquals("", EncodedText.decode(Path.of("f"), new byte[0]));
         ClusterException latin = assertThrows(
-                ClusterException.class, () -> EncodedText.decode(Path.of("f"), text.getBytes(StandardCharsets.ISO_8859_1)));
+                ClusterException.class,
+                () -> EncodedText.decode(Path.of("f"), text.getBytes(StandardCharsets.ISO_8859_1)));
         assertTrue(latin.getMessage().contains("save it as UTF-8"), latin.getMessage());
     }
 }

@@ -36,7 +36,10 @@ final class GeneratedProject {
                     try {
                         return Files.readString(directory.resolve(file));
                     } catch (IOException e) {
-                        throw new UncheckedIOException(e); } }, false);
+                        throw new UncheckedIOException(e);
+                    }
+                },
+                false);
     }
 
     void write(Path directory) throws IOException {

@@ -1,25 +1,28 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.nio.file.Files;
-import java.util.stream.Stream;
-import java.util.Map;
-import java.util.ArrayList;
-import java.util.List;
-import java.nio.charset.StandardCharsets;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import java.nio.file.Path;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Dashboard.ProjectFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class UploadedProjectTest {
     @TempDir
@@ -33,7 +36,13 @@ class UploadedProjectTest {
         List<ProjectFile> files = new ArrayList<>(List.of(others));
         files.add(file("compose.yaml", compose));
         return UploadedProject.convert(
-                new Dashboard.Project("shop", files, List.of("compose.yaml"), false, Map.of("redis:7", "mine"), Map.of("shop.secrets.key", "v1")),
+                new Dashboard.Project(
+                        "shop",
+                        files,
+                        List.of("compose.yaml"),
+                        false,
+                        Map.of("redis:7", "mine"),
+                        Map.of("shop.secrets.key", "v1")),
                 node.resolve("tmp"));
     }
 
@@ -64,7 +73,9 @@ class UploadedProjectTest {
     void readsNoFileOfTheNode(String compose) throws IOException {
         Path token = Files.writeString(node.resolve("token"), "A=secret");
         for (String path : List.of(token.toString(), "../../../token", "~/token")) {
-            String message = assertThrows(ClusterException.class, () -> convert(compose.replace("PATH", path), file(".env", "HOME=" + node)))
+            String message = assertThrows(
+                            ClusterException.class,
+                            () -> convert(compose.replace("PATH", path), file(".env", "HOME=" + node)))
                     .getMessage();
             assertTrue(message.contains("outside the project's directory"), message);
         }
@@ -87,5 +98,27 @@ class UploadedProjectTest {
                     .getMessage();
             assertTrue(message.contains("'stardust deploy'"), message);
         }
+    }
+
+    @Test
+    void aResetPathReadsNoFileOfTheNodeEither() throws IOException {
+        Path other = Files.writeString(node.resolve("other.yaml"), "{services: {b: {image: secret}}}");
+        String message = assertThrows(
+                        ClusterException.class,
+                        () -> convert("{services: {a: {extends: {file: !reset " + other + ", service: b}}}}"))
+                .getMessage();
+        assertTrue(message.contains("cannot read the file"), message);
+    }
+
+    @Test
+    void refusesToParseOneFileAgainAndAgain() {
+        String services = IntStream.range(0, 100)
+                .mapToObj(i -> "s" + i + ": {image: x, env_file: large}")
+                .collect(Collectors.joining(", "));
+        String message = assertThrows(
+                        ClusterException.class,
+                        () -> convert("{services: {" + services + "}}", file("large", "# comment\n".repeat(5_000))))
+                .getMessage();
+        assertTrue(message.contains("exceed 1 MiB"), message);
     }
 }

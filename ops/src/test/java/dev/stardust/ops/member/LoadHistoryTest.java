@@ -1,22 +1,24 @@
 package dev.stardust.ops.member;
 
-import java.nio.file.Files;
-import java.util.stream.Stream;
-import java.util.Map;
-import java.util.stream.Collectors;
-import java.util.Set;
-import java.util.List;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import java.nio.file.Path;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+
 import dev.stardust.ops.member.LoadHistory.Point;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class LoadHistoryTest {
     private static final long START_S = 1_800_000_000;
-    private static final String GOLDEN = """
+    private static final String GOLDEN =
+            """
             load-history 1 crc32c=4b372c50 bytes=84
             {"series":{"a/1":{"samples":[[1800000000,7,1,2,3]],"means":[[1800000000,7,1,2,3]]}}}""";
 
@@ -51,7 +53,8 @@ class LoadHistoryTest {
         history.add("vm-0", point(60, 1));
         history.add("late", point(60, 1));
         Map.of("early", 0, "vm-0", 2, "vm-1", 0, "vm-2", 1, "late", 1)
-                .forEach((vm, points) -> assertEquals(points, history.read(vm, 100, START_S + 60).size(), vm));
+                .forEach((vm, points) ->
+                        assertEquals(points, history.read(vm, 100, START_S + 60).size(), vm));
     }
 
     @Test

@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker;
 
-import java.util.stream.Stream;
-import java.util.HashSet;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.vm.layout.DataLayout;
@@ -11,11 +9,12 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,7 +38,8 @@ final class Placeholders {
     private final Path root;
     private final Path vms;
     private final Set<Path> inSwap = new HashSet<>();
-    private final Object[] vmLocks = Stream.generate(Object::new).limit(VM_LOCKS).toArray();
+    private final Object[] vmLocks =
+            Stream.generate(Object::new).limit(VM_LOCKS).toArray();
     private final ReadWriteLock deletion = new ReentrantReadWriteLock();
 
     Placeholders(Path data) {

@@ -3,11 +3,7 @@ package dev.stardust.vm.worker;
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
 import dev.stardust.vm.process.RunsIn;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** The placeholder VM directory of a dedicated worker that is started before its VM is known. */
 @RunsIn(BOTH)

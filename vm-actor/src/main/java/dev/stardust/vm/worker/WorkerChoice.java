@@ -235,7 +235,10 @@ final class WorkerChoice {
             try {
                 placeholders.clear(slot.handle.id());
             } catch (IOException e) {
-                LOG.warn("worker {} gets no more VMs, because its placeholders cannot be emptied: {}", slot.handle.id(), e.toString());
+                LOG.warn(
+                        "worker {} gets no more VMs, because its placeholders cannot be emptied: {}",
+                        slot.handle.id(),
+                        e.toString());
                 slot.retired = true;
             }
         }

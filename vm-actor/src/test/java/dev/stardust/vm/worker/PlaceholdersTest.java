@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker;
 
-import java.nio.file.StandardCopyOption;
-import java.util.stream.IntStream;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -11,8 +9,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -97,7 +97,9 @@ class PlaceholdersTest {
     void concurrentRevocationsLoseNoFile() throws IOException {
         for (int round = 0; round < 20; round++) {
             placeholders.grant("w-1", vm);
-            IntStream.range(0, 4).parallel().forEach(thread -> assertDoesNotThrow(() -> placeholders.revoke(vm, "w-1")));
+            IntStream.range(0, 4)
+                    .parallel()
+                    .forEach(thread -> assertDoesNotThrow(() -> placeholders.revoke(vm, "w-1")));
             assertFalse(isPlaceholder(vm));
             assertVmIsWhole();
         }
@@ -109,7 +111,10 @@ class PlaceholdersTest {
         Files.writeString(vm.resolve("deleted"), "old");
         DirectorySwap.swap(all.get(0), vm, () -> {
             Files.writeString(vm.resolve("created"), "new");
-            Files.move(Files.writeString(vm.resolve("tmp"), "new"), vm.resolve("replaced"), StandardCopyOption.ATOMIC_MOVE);
+            Files.move(
+                    Files.writeString(vm.resolve("tmp"), "new"),
+                    vm.resolve("replaced"),
+                    StandardCopyOption.ATOMIC_MOVE);
             Files.delete(vm.resolve("deleted"));
         });
         for (String name : List.of("created", "replaced")) {

@@ -1,6 +1,5 @@
 package dev.stardust.vm.export.worker;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.hypervisor.libc.Libc;
@@ -156,9 +155,13 @@ final class SleepHandlers {
 
     private static JsonNode activity(HostedMachine vm, List<DeviceReport> devices) {
         if (!hasVcpus(vm)) {
-            return WorkerCodec.emptyBody().put(SleepOps.BUSY_MS, devices.stream()
-                    .mapToLong(device -> device.metrics().gauges().getOrDefault(SleepOps.BUSY_MS, 0L))
-                    .sum());
+            return WorkerCodec.emptyBody()
+                    .put(
+                            SleepOps.BUSY_MS,
+                            devices.stream()
+                                    .mapToLong(
+                                            device -> device.metrics().gauges().getOrDefault(SleepOps.BUSY_MS, 0L))
+                                    .sum());
         }
         ProcessorTime cpu = vm.machine() instanceof QemuMachine qemu
                 ? ProcessorTime.ofProcess(qemu.processId())
