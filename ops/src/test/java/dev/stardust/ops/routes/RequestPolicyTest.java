@@ -8,6 +8,7 @@ import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Encryption;
@@ -53,6 +54,7 @@ class RequestPolicyTest {
                 Clusters.class,
                 Encryption.class,
                 Deployments.class,
+                Dashboard.class,
                 Distribution.class,
                 Guests.class,
                 Images.class,
