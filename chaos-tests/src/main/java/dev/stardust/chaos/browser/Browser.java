@@ -165,7 +165,7 @@ public final class Browser implements AutoCloseable {
     }
 
     public void await(String what, int limitMs, BooleanSupplier condition) {
-        if (!RetryPolicy.everyMs(100).withinSeconds(limitMs / 1_000).await(condition)) {
+        if (!RetryPolicy.everyMs(100).withinSeconds(limitMs / 1_000).await(condition::getAsBoolean)) {
             throw new IllegalStateException("waited in vain until " + what + ". The page shows:\n" + text("body")
                     + "\nThe console has: " + consoleErrors());
         }
