@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.bench.dashboard.DashboardCommand;
 import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.migrate.MigrateCommand;
 import dev.stardust.chaos.bench.network.NetworkCommand;
@@ -19,6 +20,7 @@ public final class Benches {
         all.put("cli", new CliCommand());
         all.put("cluster", new ClusterCommand());
         all.put("copy", new CopyCommand());
+        all.put("dashboard", new DashboardCommand());
         all.put("density", new DensityCommand());
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());

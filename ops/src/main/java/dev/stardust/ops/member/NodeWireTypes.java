@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
@@ -38,11 +38,13 @@ import dev.stardust.vm.dedup.HostUsage;
 /**
  * Registers every actor message that is sent between nodes under a stable id. An id must never be reused for another
  * message.
+ *
+ * <p>Internal: not part of the supported API.
  */
-final class NodeWireTypes {
+public final class NodeWireTypes {
     private NodeWireTypes() {}
 
-    static WireTypes all() {
+    public static WireTypes all() {
         WireTypes types = new WireTypes();
         ChunkMessages.register(types);
         return types.register("host.start-vm", 1, HostActor.StartVm.class)
