@@ -20,6 +20,8 @@ const PACE = { afterEvent: 10, idle: 100 };
 /** A request that covers the whole cluster, and when it is due. */
 class Paced {
   wanted = true;
+  /** The response may have changed, but is not urgent. */
+  outdated = false;
   private doneAt = Number.NEGATIVE_INFINITY;
   private tookMs = 0;
 
@@ -31,13 +33,14 @@ class Paced {
   isDue(): boolean {
     const pauseMs = this.wanted
       ? Math.max(this.shortestMs, Math.min(IDLE_MS, this.tookMs * PACE.afterEvent))
-      : Math.max(this.idleMs, Math.min(60_000, this.tookMs * PACE.idle));
+      : Math.max(this.outdated ? this.shortestMs : this.idleMs, Math.min(60_000, this.tookMs * PACE.idle));
     return performance.now() - this.doneAt >= pauseMs;
   }
 
   async run<T>(request: () => Promise<T>): Promise<T> {
     const startedAt = performance.now();
     this.wanted = false;
+    this.outdated = false;
     try {
       return await request();
     } catch (error) {
@@ -119,16 +122,19 @@ class Follower {
         setTimeout(() => this.changed.add(name), SECOND_LOOK_MS);
       } else if (kind === "host" || kind === "cluster") {
         this.everything.wanted = true;
+        this.checks.wanted = true;
       } else {
         // A request may change a host.
         setTimeout(() => this.changed.add(""), SECOND_LOOK_MS);
       }
     } else if (isFirst || message.name === "gap") {
       this.everything.wanted = true;
+      this.checks.wanted = true;
     } else {
       return;
     }
-    this.checks.wanted = true;
+    // In a large cluster some VM changes all the time, and the checks ask every host.
+    this.checks.outdated = true;
     this.announcement ??= setTimeout(() => {
       this.announcement = undefined;
       activity.value++;

@@ -1,30 +1,31 @@
 package dev.stardust.ops.overview;
 
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.ops.cluster.HostList;
 import dev.stardust.cluster.ring.Zones;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
-import java.util.Collection;
 import dev.stardust.ops.cluster.ClusterStatus;
-import java.util.concurrent.TimeUnit;
+import dev.stardust.ops.cluster.HostList;
+import dev.stardust.ops.member.LoadHistory;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.vm.catalog.Picture;
-import java.util.concurrent.CompletionStage;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.ops.vm.MoveViews;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Picture;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import dev.stardust.ops.resource.Dashboard;
-import dev.stardust.ops.member.Member;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Describes the hosts, VMs and moves of the cluster for a map. Thread-safe. */
 public final class OverviewService {
-    /** Each request for a few VMs would otherwise ask all hosts for their load. */
-    private static final long LOAD_LIFE_NS = TimeUnit.SECONDS.toNanos(5);
+    /** Each request for a few VMs would otherwise ask all hosts for a load that they have not measured again. */
+    private static final long LOAD_LIFE_NS = TimeUnit.SECONDS.toNanos(LoadHistory.STEP_S);
 
     /** A host that does not respond must not delay the news of the others. */
     private static final long LOAD_WAIT_MS = 200;
@@ -43,22 +44,33 @@ public final class OverviewService {
         this.history = history;
     }
 
-    /** @param only the VMs to describe, which need not exist; empty for all */
+    /**
+     * Describes all hosts and moves, and some or all VMs.
+     *
+     * @param only the VMs to describe, which need not exist; empty for all
+     */
     public CompletionStage<Dashboard.Overview> overview(List<String> only) {
         Member member = node.get();
         boolean cutOff = member.lacksMajority();
         return ClusterStatus.shown(member, cutOff).thenCompose(picture -> {
             Collection<String> names = only.isEmpty()
                     ? picture.vms().keySet()
-                    : only.stream().distinct().filter(picture.vms()::containsKey).toList();
+                    : only.stream()
+                            .distinct()
+                            .filter(picture.vms()::containsKey)
+                            .toList();
             return vms.list(picture, names)
                     .thenCombine(refreshLoads(picture), (listed, refreshed) -> listed)
-                    .thenCombine(moves.running(picture), (listed, moving) -> new Dashboard.Overview(
-                            picture.hostName(member.identity().hostId()),
-                            !cutOff,
-                            HostView.of(picture).stream().map(host -> host(member, picture, host, cutOff)).toList(),
-                            Stream.of(listed).map(OverviewService::vm).toList(),
-                            moving));
+                    .thenCombine(
+                            moves.running(picture),
+                            (listed, moving) -> new Dashboard.Overview(
+                                    picture.hostName(member.identity().hostId()),
+                                    !cutOff,
+                                    HostView.of(picture).stream()
+                                            .map(host -> host(member, picture, host, cutOff))
+                                            .toList(),
+                                    Stream.of(listed).map(OverviewService::vm).toList(),
+                                    moving));
         });
     }
 
@@ -69,7 +81,8 @@ public final class OverviewService {
         loadsAskedNs = System.nanoTime();
         return history.latest(picture)
                 .thenAccept(latest -> loads = latest.points().stream()
-                        .collect(Collectors.toMap(Dashboard.Point::host, Dashboard.Point::cpuMillicores, (earlier, later) -> later)))
+                        .collect(Collectors.toMap(
+                                Dashboard.Point::host, Dashboard.Point::cpuMillicores, (earlier, later) -> later)))
                 .toCompletableFuture()
                 .copy()
                 .completeOnTimeout(null, LOAD_WAIT_MS, TimeUnit.MILLISECONDS);

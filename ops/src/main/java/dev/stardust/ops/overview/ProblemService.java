@@ -1,31 +1,32 @@
 package dev.stardust.ops.overview;
 
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.status.ClusterChecks;
+import dev.stardust.ops.status.StatusChecks;
 import java.util.ArrayList;
 import java.util.Comparator;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletionException;
-import dev.stardust.ops.resource.Deployments;
-import dev.stardust.ops.resource.Vms;
-import dev.stardust.ops.resource.Nodes;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.ops.api.Caller;
 import java.util.Set;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Operation;
-import dev.stardust.ops.resource.Checks.Finding;
-import dev.stardust.ops.resource.Usage;
-import dev.stardust.ops.resource.Volumes;
-import dev.stardust.ops.status.StatusChecks;
-import dev.stardust.ops.status.ClusterChecks;
 
 /** Runs the checks of {@code stardust doctor} that concern the cluster, as far as a caller may see their results. */
-public record ProblemService(Supplier<Member> node, Requests requests) {
+public final class ProblemService {
     /** A limited token sees only its own items of these lists, and no other check. */
-    private static final Set<Operation<?, ?>> FOR_LIMITED = Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST);
+    private static final Set<Operation<?, ?>> FOR_LIMITED =
+            Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST);
 
     /** Measures every disk of the cluster, which is too slow for a page that asks repeatedly. */
     private static final Operation<?, ?> TOO_SLOW = Usage.GET;
@@ -33,6 +34,15 @@ public record ProblemService(Supplier<Member> node, Requests requests) {
     /** Runs an operation of this node. */
     public interface Requests {
         <R> CompletionStage<R> get(Operation<Void, R> operation);
+    }
+
+    private final Supplier<Member> node;
+    private final Requests requests;
+    private final RecentStatus status = new RecentStatus();
+
+    public ProblemService(Supplier<Member> node, Requests requests) {
+        this.node = node;
+        this.requests = requests;
     }
 
     public CompletionStage<Finding[]> problems(Caller caller) {
@@ -64,8 +74,12 @@ public record ProblemService(Supplier<Member> node, Requests requests) {
                 .toArray(Finding[]::new));
     }
 
-    private static List<Finding> find(StatusChecks.Api api, Caller caller) {
-        Nodes.Cluster cluster = api.get(Nodes.CLUSTER);
+    private List<Finding> find(StatusChecks.Api api, Caller caller) {
+        Member member = node.get();
+        if (member.lacksMajority()) {
+            return List.of(ClusterChecks.noMajority());
+        }
+        Nodes.Cluster cluster = status.get(member.catalog().now().living(), () -> api.get(Nodes.CLUSTER));
         if (cluster.leader().equals(Nodes.NO_LEADER)) {
             return List.of(ClusterChecks.noMajority());
         }
@@ -73,7 +87,8 @@ public record ProblemService(Supplier<Member> node, Requests requests) {
         for (Nodes.Host host : api.get(Nodes.HOSTS)) {
             if (!host.state().equals("alive")) {
                 Finding absent = ClusterChecks.absent(host);
-                findings.add(new Finding(absent.check(), absent.status(), host.name() + ": " + absent.message(), absent.fix()));
+                findings.add(new Finding(
+                        absent.check(), absent.status(), host.name() + ": " + absent.message(), absent.fix()));
             }
         }
         findings.addAll(StatusChecks.all(api, "stardust up"));
