@@ -36,7 +36,12 @@ public final class HostDirectory implements HostVerdicts {
     private static final Logger LOG = LoggerFactory.getLogger(HostDirectory.class);
     private static final ObjectMapper JSON = new ObjectMapper();
 
+    private record Parsed(String value, Optional<HostAddress> address) {}
+
     private final Registry registry;
+
+    /** By key. Every message to a host needs its address, and a search by address reads all entries. */
+    private final Map<String, Parsed> parsed = new ConcurrentHashMap<>();
 
     public HostDirectory(Registry registry) {
         this.registry = registry;
@@ -46,7 +51,7 @@ public final class HostDirectory implements HostVerdicts {
     public Optional<HostAddress> address(String hostId) {
         return registry.now()
                 .get(HOSTS + hostId)
-                .flatMap(HostDirectory::parse)
+                .flatMap(this::addressIn)
                 .filter(address -> alive(hostId)
                         || hostAt(address.artery())
                                 .filter(other -> !other.equals(hostId) && alive(other))
@@ -70,7 +75,7 @@ public final class HostDirectory implements HostVerdicts {
     private Optional<String> idAt(String prefix, Address artery) {
         return registry.now().under(prefix).stream()
                 .filter(entry ->
-                        parse(entry).filter(a -> a.artery().equals(artery)).isPresent())
+                        addressIn(entry).filter(a -> a.artery().equals(artery)).isPresent())
                 .map(entry -> entry.key().substring(prefix.length()))
                 .min(Comparator.comparing(id -> !alive(id)));
     }
@@ -126,6 +131,15 @@ public final class HostDirectory implements HostVerdicts {
                 .or(() -> idAt(FORMER, artery))
                 .filter(id -> !alive(id))
                 .isPresent();
+    }
+
+    private Optional<HostAddress> addressIn(Entry entry) {
+        Parsed known = parsed.get(entry.key());
+        if (known == null || !known.value().equals(entry.value())) {
+            known = new Parsed(entry.value(), parse(entry));
+            parsed.put(entry.key(), known);
+        }
+        return known.address();
     }
 
     private static JsonNode read(Entry entry) {

@@ -38,11 +38,13 @@ import dev.stardust.vm.dedup.HostUsage;
 /**
  * Registers every actor message that is sent between nodes under a stable id. An id must never be reused for another
  * message.
+ *
+ * <p>Internal: not part of the supported API.
  */
-final class NodeWireTypes {
+public final class NodeWireTypes {
     private NodeWireTypes() {}
 
-    static WireTypes all() {
+    public static WireTypes all() {
         WireTypes types = new WireTypes();
         ChunkMessages.register(types);
         return types.register("host.start-vm", 1, HostActor.StartVm.class)

@@ -3,6 +3,7 @@ package dev.stardust.ops.overview;
 import dev.stardust.cluster.ring.Zones;
 import dev.stardust.ops.cluster.ClusterStatus;
 import dev.stardust.ops.cluster.HostList;
+import dev.stardust.ops.member.LoadHistory;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Vms;
@@ -23,8 +24,8 @@ import java.util.stream.Stream;
 
 /** Describes the hosts, VMs and moves of the cluster for a map. Thread-safe. */
 public final class OverviewService {
-    /** Each request for a few VMs would otherwise ask all hosts for their load. */
-    private static final long LOAD_LIFE_NS = TimeUnit.SECONDS.toNanos(5);
+    /** Each request for a few VMs would otherwise ask all hosts for a load that they have not measured again. */
+    private static final long LOAD_LIFE_NS = TimeUnit.SECONDS.toNanos(LoadHistory.STEP_S);
 
     /** A host that does not respond must not delay the news of the others. */
     private static final long LOAD_WAIT_MS = 200;
@@ -43,7 +44,11 @@ public final class OverviewService {
         this.history = history;
     }
 
-    /** @param only the VMs to describe, which need not exist; empty for all */
+    /**
+     * Describes all hosts and moves, and some or all VMs.
+     *
+     * @param only the VMs to describe, which need not exist; empty for all
+     */
     public CompletionStage<Dashboard.Overview> overview(List<String> only) {
         Member member = node.get();
         boolean cutOff = member.lacksMajority();

@@ -43,7 +43,9 @@ public final class ProblemService {
     /** The callers with equal rights, who see the same problems. */
     private record Audience(Role role, String prefix) {}
 
+    private final Supplier<Member> node;
     private final Requests requests;
+    private final RecentStatus status = new RecentStatus();
 
     /** The checks block, and some of them need the node's pool for files. */
     private final Lane lane = Background.shared().lane("problems", 2);
@@ -51,7 +53,8 @@ public final class ProblemService {
     /** The checks that have not started yet. All who ask meanwhile share one, so many pages cost little more than one. */
     private final Map<Audience, CompletableFuture<Finding[]>> waiting = new HashMap<>();
 
-    public ProblemService(Requests requests) {
+    public ProblemService(Supplier<Member> node, Requests requests) {
+        this.node = node;
         this.requests = requests;
     }
 
@@ -98,8 +101,12 @@ public final class ProblemService {
                 .toArray(Finding[]::new);
     }
 
-    private static List<Finding> find(StatusChecks.Api api, Caller caller) {
-        Nodes.Cluster cluster = api.get(Nodes.CLUSTER);
+    private List<Finding> find(StatusChecks.Api api, Caller caller) {
+        Member member = node.get();
+        if (member.lacksMajority()) {
+            return List.of(ClusterChecks.noMajority());
+        }
+        Nodes.Cluster cluster = status.get(member.catalog().now().living(), () -> api.get(Nodes.CLUSTER));
         if (cluster.leader().equals(Nodes.NO_LEADER)) {
             return List.of(ClusterChecks.noMajority());
         }

@@ -167,7 +167,7 @@ public final class MemberRoutes {
         HistoryService history = new HistoryService(node);
         new DashboardRoutes(
                         new OverviewService(node, vms, moves, history),
-                        new ProblemService(DashboardRoutes.requestsOf(routes)),
+                        new ProblemService(node, DashboardRoutes.requestsOf(routes)),
                         moves,
                         history,
                         new ProjectConverter(settings, node))
