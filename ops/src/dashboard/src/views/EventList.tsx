@@ -23,8 +23,8 @@ export function EventList({ name }: { name?: string }) {
             empty={<Empty title="No events">Each host keeps its latest 5,000 events.</Empty>}
             columns={[
               ["Time", (event) => time(event.time), "time"],
-              ["Host", (event) => event.host],
-              !name && ["Subject", subjectOf],
+              ["Host", (event) => <Link to="hosts" name={event.host} />],
+              !name && ["Subject", subjectOf, "text"],
               ["Event", (event) => `${event.text}${event.earlierVm ? " (earlier VM of this name)" : ""}`, "text"],
               ["By", (event) => event.by],
             ]}

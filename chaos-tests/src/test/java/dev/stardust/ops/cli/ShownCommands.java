@@ -15,6 +15,7 @@ public final class ShownCommands {
                 .results()
                 .skip(1)
                 .map(argument -> argument.group().replace("'", ""))
+                .map(argument -> argument.equals("SIZE") ? "1GiB" : argument)
                 .toArray(String[]::new);
         CommandLine parser = Main.commandLine(args);
         try {

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Nodes;
@@ -25,6 +26,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** Runs the checks of {@code stardust doctor} that concern the cluster, as far as a caller may see their results. */
 public final class ProblemService {
