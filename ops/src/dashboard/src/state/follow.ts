@@ -1,6 +1,7 @@
 // Keeps the cluster's state current. An event names a VM, and only that VM is requested again.
 import { ApiError, get, messageOf, sleep } from "../api/client";
 import { type Message, readEvents } from "../api/stream";
+import { vmStatus } from "../ui/status";
 import { activity, apply, connection, hosts, moves, problems, type Vm, vms } from "./cluster";
 import { user } from "./user";
 
@@ -15,7 +16,8 @@ const MAX_NAMES = 100;
 const SECOND_LOOK_MS = 600;
 
 /** A request is repeated after this many times its duration, so that a large cluster is asked less often. */
-const PACE = { afterEvent: 10, idle: 100 };
+const PACE = { afterEvent: 10, idle: 100, idleIfSlow: 500 };
+const SLOW_MS = 50;
 
 /** A request that covers the whole cluster, and when it is due. */
 class Paced {
@@ -31,9 +33,10 @@ class Paced {
   ) {}
 
   isDue(): boolean {
+    const idlePace = this.tookMs > SLOW_MS ? PACE.idleIfSlow : PACE.idle;
     const pauseMs = this.wanted
       ? Math.max(this.shortestMs, Math.min(IDLE_MS, this.tookMs * PACE.afterEvent))
-      : Math.max(this.outdated ? this.shortestMs : this.idleMs, Math.min(60_000, this.tookMs * PACE.idle));
+      : Math.max(this.outdated ? this.shortestMs : this.idleMs, Math.min(60_000, this.tookMs * idlePace));
     return performance.now() - this.doneAt >= pauseMs;
   }
 
@@ -58,6 +61,15 @@ function isUnsettled(vm: Vm): boolean {
   return (
     ["starting", "stopping", "outgoing"].includes(vm.state) || vm.health === "starting" || vm.operation !== undefined
   );
+}
+
+/** Returns the names of the VMs that the list of problems is likely to mention. */
+function troubledVms(): string {
+  return [...vms.value.values()]
+    .filter((vm) => vmStatus(vm).tone === "bad" || vm.state === "unknown")
+    .map((vm) => vm.name)
+    .sort()
+    .join();
 }
 
 function report(error: unknown): void {
@@ -160,7 +172,9 @@ class Follower {
   private applyUnlessStopped(...update: Parameters<typeof apply>): void {
     this.refreshedAt = performance.now();
     if (!this.stop.aborted) {
+      const before = troubledVms();
       apply(...update);
+      this.checks.wanted ||= troubledVms() !== before;
     }
   }
 

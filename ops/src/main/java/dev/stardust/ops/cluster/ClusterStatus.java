@@ -1,6 +1,8 @@
 package dev.stardust.ops.cluster;
 
 import dev.stardust.chunk.store.StoreStats;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
@@ -26,6 +28,9 @@ import java.util.stream.Stream;
 
 /** Reports the cluster's leader, size and replication progress. */
 public record ClusterStatus(Supplier<Member> node) {
+    /** The plans for the loss of each host take too long for the thread that reads the cluster state. */
+    private static final Lane LANE = Background.shared().lane("cluster-status", 2);
+
     public static CompletionStage<Picture> shown(Member member, boolean cutOff) {
         return cutOff
                 ? CompletableFuture.completedStage(member.catalog().now())
@@ -35,35 +40,43 @@ public record ClusterStatus(Supplier<Member> node) {
     public CompletionStage<Cluster> cluster() {
         Member member = node.get();
         boolean cutOff = member.lacksMajority();
-        return shown(member, cutOff).thenApply(picture -> {
-            StoreStats stats = member.store().stats();
-            Optional<RingSnapshot> ring =
-                    member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
-            return new Cluster(
-                    member.identity().cluster(),
-                    member.registry()
-                            .leader()
-                            .filter(known -> !cutOff)
-                            .map(picture::hostName)
-                            .orElse(Nodes.NO_LEADER),
-                    member.registry().leaderTerm().orElse(0),
-                    picture.hosts().size(),
-                    picture.living().size(),
-                    picture.vms().size(),
-                    picture.all(Kind.IMAGES).size(),
-                    stats.chunks(),
-                    stats.storedBytes(),
-                    ring.map(RingSnapshot::epoch).orElse(null),
-                    ring.map(RingSnapshot::replication).orElse(null),
-                    ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
-                            .orElse(null),
-                    member.speaksTls(),
-                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
-                            .orElse(null),
-                    picture.full().stream().map(picture::hostName).sorted().toList(),
-                    switching(member, picture),
-                    losses(picture, member.registry().voters()));
-        });
+        return shown(member, cutOff)
+                .thenApplyAsync(
+                        picture -> {
+                            StoreStats stats = member.store().stats();
+                            Optional<RingSnapshot> ring = member.registry()
+                                    .now()
+                                    .get(RingSnapshot.KEY)
+                                    .map(e -> RingSnapshot.fromJson(e.value()));
+                            return new Cluster(
+                                    member.identity().cluster(),
+                                    member.registry()
+                                            .leader()
+                                            .filter(known -> !cutOff)
+                                            .map(picture::hostName)
+                                            .orElse(Nodes.NO_LEADER),
+                                    member.registry().leaderTerm().orElse(0),
+                                    picture.hosts().size(),
+                                    picture.living().size(),
+                                    picture.vms().size(),
+                                    picture.all(Kind.IMAGES).size(),
+                                    stats.chunks(),
+                                    stats.storedBytes(),
+                                    ring.map(RingSnapshot::epoch).orElse(null),
+                                    ring.map(RingSnapshot::replication).orElse(null),
+                                    ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
+                                            .orElse(null),
+                                    member.speaksTls(),
+                                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                                            .orElse(null),
+                                    picture.full().stream()
+                                            .map(picture::hostName)
+                                            .sorted()
+                                            .toList(),
+                                    switching(member, picture),
+                                    losses(picture, member.registry().voters()));
+                        },
+                        LANE);
     }
 
     private static List<Nodes.Loss> losses(Picture picture, List<String> voters) {

@@ -11,10 +11,10 @@ import java.util.function.Supplier;
  */
 final class RecentStatus {
     /** A status that takes less time is never reused, so a small cluster always shows its current problems. */
-    private static final long SLOW_NS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long SLOW_NS = TimeUnit.MILLISECONDS.toNanos(400);
 
-    /** A status is reused for this many times its duration, which limits its cost to 1% of a core. */
-    private static final int LIFE_FACTOR = 100;
+    /** A status is reused for this many times its duration, which limits its cost. */
+    private static final int LIFE_FACTOR = 200;
 
     private static final long MAX_LIFE_NS = TimeUnit.MINUTES.toNanos(5);
 

@@ -20,6 +20,16 @@ public final class Placer {
     /** The search starts at the least loaded host, and stops after this many hosts that meet all preferences. */
     private static final int ENOUGH = 32;
 
+    /** A host that fits, with the numbers of the group's VMs in its zone and on it, and of the preferred labels that it lacks. */
+    private record Candidate(HostView host, int inZone, int members, int lacking, double freeShare) {}
+
+    private static final Comparator<Candidate> BEST_FIRST = Comparator.comparingInt(Candidate::inZone)
+            .thenComparingInt(Candidate::members)
+            .thenComparingInt(Candidate::lacking)
+            .thenComparingDouble(candidate -> -candidate.freeShare())
+            .thenComparingInt(candidate -> candidate.host().vms())
+            .thenComparing(candidate -> candidate.host().id());
+
     private final Map<String, HostView> byId = new HashMap<>();
     private final Map<String, String> idOfName = new HashMap<>();
     private final Map<String, Optional<String>> hostOfVolume = new HashMap<>();
@@ -57,14 +67,8 @@ public final class Placer {
     public Decision place(Demand asked) {
         String beside = hostOfVm.get(asked.rules().with());
         Demand demand = beside == null ? asked : asked.liking(Map.of(beside, Demand.BESIDE));
-        HostView best = fitting(demand).stream()
-                .min(Comparator.<HostView>comparingInt(host -> zones.beside(host, demand.group()))
-                        .thenComparingInt(host -> host.members(demand.group()))
-                        .thenComparingInt(host -> host.lacks(demand.rules().prefer()))
-                        .thenComparingDouble(host -> -freeShareAfter(host, demand))
-                        .thenComparingInt(HostView::vms)
-                        .thenComparing(HostView::id))
-                .orElse(null);
+        HostView best =
+                fitting(demand).stream().min(BEST_FIRST).map(Candidate::host).orElse(null);
         if (best == null) {
             Map<String, String> reasons = new TreeMap<>();
             byId.values().forEach(host -> obstacle(host, demand).ifPresent(why -> reasons.put(host.name(), why)));
@@ -80,31 +84,39 @@ public final class Placer {
         return new Decision.Placed(asked, best.id());
     }
 
-    private List<HostView> fitting(Demand demand) {
+    private List<Candidate> fitting(Demand demand) {
         String only = demand.host().isEmpty()
                 ? demand.volumes().stream()
                         .flatMap(volume -> hostOf(volume).stream())
                         .findFirst()
                         .orElse(null)
                 : idOfName.getOrDefault(demand.host(), "");
-        List<HostView> fitting = new ArrayList<>();
+        List<Candidate> fitting = new ArrayList<>();
         for (String id : only == null ? demand.liking().keySet() : Set.of(only)) {
             if (byId.containsKey(id) && obstacle(byId.get(id), demand).isEmpty()) {
-                fitting.add(byId.get(id));
+                fitting.add(rate(byId.get(id), demand));
             }
         }
         int flawless = only == null ? 0 : ENOUGH;
         for (Iterator<HostView> each = open.iterator(); flawless < ENOUGH && each.hasNext(); ) {
             HostView host = each.next();
             if (host.obstacle(demand).isEmpty()) {
-                fitting.add(host);
-                int flaws = zones.beside(host, demand.group())
-                        + host.members(demand.group())
-                        + host.lacks(demand.rules().prefer());
+                Candidate candidate = rate(host, demand);
+                fitting.add(candidate);
+                int flaws = candidate.inZone() + candidate.members() + candidate.lacking();
                 flawless += flaws == 0 && !host.cpus().isOverloaded() ? 1 : 0;
             }
         }
         return fitting;
+    }
+
+    private Candidate rate(HostView host, Demand demand) {
+        return new Candidate(
+                host,
+                zones.beside(host, demand.group()),
+                host.members(demand.group()),
+                host.lacks(demand.rules().prefer()),
+                freeShareAfter(host, demand));
     }
 
     private Optional<String> hostOf(String volume) {

@@ -155,6 +155,9 @@ public final class Picture {
      */
     @SuppressWarnings("unchecked") // Each table holds only values that its Kind has parsed.
     public <T> Map<String, T> all(Kind<T> kind) {
+        if (unreadable.isEmpty()) {
+            return (Map<String, T>) table(kind);
+        }
         for (Map.Entry<String, String> bad : unreadable.entrySet()) {
             if (bad.getKey().startsWith(kind.key(""))) {
                 throw new ClusterException(
