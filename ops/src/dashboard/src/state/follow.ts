@@ -63,11 +63,11 @@ function isUnsettled(vm: Vm): boolean {
   );
 }
 
-/** Returns the names of the VMs that the list of problems is likely to mention. */
+/** Returns the names and states of the VMs that the list of problems is likely to mention. */
 function troubledVms(): string {
   return [...vms.value.values()]
     .filter((vm) => vmStatus(vm).tone === "bad" || vm.state === "unknown")
-    .map((vm) => vm.name)
+    .map((vm) => `${vm.name} ${vm.state}`)
     .sort()
     .join();
 }

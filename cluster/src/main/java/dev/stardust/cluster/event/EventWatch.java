@@ -2,7 +2,6 @@ package dev.stardust.cluster.event;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ClusterMessage;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -16,13 +15,14 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 public final class EventWatch {
     public static final String NAME = "event-watch";
 
-    /** The time after which a request gets its response anyway, which shows that this host is alive. */
-    public static final Duration MAX_WAIT = Duration.ofSeconds(4);
-
     private EventWatch() {}
 
-    /** Waits until the newest event is not the one of that number. */
-    public record Await(long number, ActorRef<Latest> replyTo) implements ClusterMessage {}
+    /**
+     * Waits until the newest event is not the one of that number.
+     *
+     * @param waitMs the time after which the response comes anyway, which shows that this host is alive
+     */
+    public record Await(long number, long waitMs, ActorRef<Latest> replyTo) implements ClusterMessage {}
 
     /** The number of the newest event. */
     public record Latest(long number) implements ClusterMessage {}
@@ -31,7 +31,7 @@ public final class EventWatch {
         return Behaviors.receiveMessage(await -> {
             // Unlike a copy, anyOf leaves nothing behind in a future that never completes.
             var unused = CompletableFuture.anyOf(
-                            log.changeFrom(await.number()), Background.shared().delay(NAME, MAX_WAIT.toMillis()))
+                            log.changeFrom(await.number()), Background.shared().delay(NAME, await.waitMs()))
                     .thenRun(() -> await.replyTo().tell(new Latest(log.last())));
             return Behaviors.same();
         });

@@ -19,6 +19,11 @@ import java.util.function.Supplier;
 /** Reads the event logs of the hosts. Streams at the same position share a read. A host without new events is not asked again until it reports one. */
 public final class HostEventLogs implements EventFollower.Logs {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
+    private static final long MIN_WAIT_MS = 4_000;
+
+    /** A large cluster waits longer, so that renewing the waits costs as little as in a small one. */
+    private static final long WAIT_PER_HOST_MS = 300;
+
     private static final long SHARED_NS = TimeUnit.MILLISECONDS.toNanos(EventFollower.POLL_MS);
 
     private record Key(String host, long after) {}
@@ -95,13 +100,14 @@ public final class HostEventLogs implements EventFollower.Logs {
                 .find(Kind.HOSTS, host)
                 .filter(entry -> entry.level() >= HostEntry.DASHBOARD_LEVEL)
                 .isPresent()) {
+            long waitMs = Math.max(MIN_WAIT_MS, WAIT_PER_HOST_MS * hosts().size());
             CompletableFuture<Boolean> changed = member.hosts()
                     .<EventWatch.Await, EventWatch.Latest>ask(
                             host,
                             EventWatch.NAME,
-                            EventWatch.MAX_WAIT.plus(TIMEOUT),
+                            TIMEOUT.plusMillis(waitMs),
                             "waiting for events",
-                            replyTo -> new EventWatch.Await(page.upTo(), replyTo))
+                            replyTo -> new EventWatch.Await(page.upTo(), waitMs, replyTo))
                     .handle((latest, failure) -> failure != null || latest.number() != page.upTo())
                     .toCompletableFuture();
             watched.put(host, new Watched(after, page, changed));

@@ -27,6 +27,9 @@ public final class OverviewService {
     /** Each request for a few VMs would otherwise ask all hosts for a load that they have not measured again. */
     private static final long LOAD_LIFE_NS = TimeUnit.SECONDS.toNanos(LoadHistory.STEP_S);
 
+    /** A large cluster is asked less often. */
+    private static final long LOAD_LIFE_PER_HOST_NS = TimeUnit.MILLISECONDS.toNanos(600);
+
     /** A host that does not respond must not delay the news of the others. */
     private static final long LOAD_WAIT_MS = 200;
 
@@ -35,7 +38,7 @@ public final class OverviewService {
     private final MoveViews moves;
     private final HistoryService history;
     private volatile Map<String, Integer> loads = Map.of();
-    private long loadsAskedNs = System.nanoTime() - LOAD_LIFE_NS;
+    private long loadsDueNs = System.nanoTime();
 
     public OverviewService(Supplier<Member> node, VmService vms, MoveViews moves, HistoryService history) {
         this.node = node;
@@ -75,10 +78,12 @@ public final class OverviewService {
     }
 
     private synchronized CompletionStage<Void> refreshLoads(Picture picture) {
-        if (System.nanoTime() - loadsAskedNs < LOAD_LIFE_NS) {
+        if (System.nanoTime() - loadsDueNs < 0) {
             return CompletableFuture.completedStage(null);
         }
-        loadsAskedNs = System.nanoTime();
+        loadsDueNs = System.nanoTime()
+                + Math.max(
+                        LOAD_LIFE_NS, LOAD_LIFE_PER_HOST_NS * picture.living().size());
         return history.latest(picture)
                 .thenAccept(latest -> loads = latest.points().stream()
                         .collect(Collectors.toMap(

@@ -82,7 +82,8 @@ public final class ClusterChecks {
                 ? Finding.ok("copies", "all copies of chunks are in place")
                 : Finding.warning(
                         "copies",
-                        "replication has not finished: at least " + single,
+                        "replication has not finished"
+                                + (cluster.singleCopies().chunks() == 0 ? "" : ": at least " + single),
                         "stardust cluster status  # repeat until the copies are in place");
     }
 }
