@@ -92,9 +92,11 @@ function Connection() {
   const { state, message = "" } = connection.value;
   const node = nodeName.value ? `The node ${nodeName.value}` : "The node";
   const stale = hosts.value ? " This is the last known state." : "";
+  const silent = (hosts.value ?? []).filter((host) => host.cpuMillicores === undefined && host.name !== nodeName.value);
+  const names = silent.length > 0 ? `, probably ${silent.map((host) => host.name).join(", ")}` : "";
   const texts: Record<string, string> = {
     unreachable: `${node} does not respond.${stale} The page reconnects by itself.`,
-    "no-majority": `${node} cannot reach a majority of its cluster, so nothing can be changed.${stale} Start the nodes that are down.`,
+    "no-majority": `${node} cannot reach a majority of its cluster, so nothing can be changed.${stale} Start the nodes that are down${names}.`,
     refused: sentence(message),
   };
   return (

@@ -60,7 +60,8 @@ static const char *shell_of(const struct user *user) {
 }
 
 static bool log_in(const char *typed, struct user *user) {
-    if (!user_find(typed, user)) {
+    /* An image may have no /etc/passwd. */
+    if (!user_find(typed, user) && !(strcmp(typed, "root") == 0 && user_find("0", user))) {
         fprintf(stderr, "there is no user %s. Log in as root, or as a user from the guest's /etc/passwd\n", typed);
         return false;
     }

@@ -1,6 +1,6 @@
 // The actions on deployments.
 import { signal } from "@preact/signals";
-import { finished, post, remove, type Schemas } from "../api/client";
+import { finished, messageOf, post, remove, type Schemas } from "../api/client";
 import { go, goAfter, href } from "../state/router";
 import { cli } from "../ui/format";
 import type { Action } from "./action";
@@ -41,10 +41,27 @@ export function apply(plan: Plan, command: string): Action {
     title: `Deploy ${name}`,
     warning: interrupted.length > 0 ? `This restarts or stops ${names}.${loss}` : undefined,
     command: () => command,
-    run: (values, progress) => {
-      go(href("deployments", name));
-      rollouts.value = { ...rollouts.value, [name]: plan };
-      return run(values, progress);
+    run: async (values, progress) => {
+      // The editor stays until the node has accepted the plan, so that a refusal loses no text.
+      let editor: string | undefined = location.href;
+      const leave = () => {
+        if (editor === location.href) {
+          go(href("deployments", name));
+        }
+        editor = undefined;
+      };
+      try {
+        const news = await run(values, (text) => {
+          progress(text);
+          if (rollouts.value[name]) {
+            leave();
+          }
+        });
+        leave();
+        return news;
+      } catch (error) {
+        throw new Error(messageOf(error).replace(/Create a new plan.*/, "Go back to the file, and preview it again"));
+      }
     },
   };
 }

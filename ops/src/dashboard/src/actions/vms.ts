@@ -1,16 +1,21 @@
 // The actions on VMs and their snapshots.
 import { ApiError, finished, get, post, remove, type Schemas, sleep } from "../api/client";
-import { hosts, type Vm } from "../state/cluster";
+import { hosts, type Vm, vms } from "../state/cluster";
 import { goAfter, href } from "../state/router";
 import { user } from "../state/user";
 import { cli, mib, option } from "../ui/format";
-import { type Action, silently } from "./action";
+import { type Action, type Field, silently } from "./action";
 
 /** The time that a guest gets to flush its disks, as with 'stardust stop'. */
 const GRACE_S = 10;
 
+const AT_REST = ["stopped", "ended", "failed"];
+
 export function migrateTo(vm: string, to: string): Action {
+  const { hypervisor, state = "" } = vms.value.get(vm) ?? {};
+  const restarts = hypervisor === "container" && !AT_REST.includes(state);
   return {
+    warning: restarts ? `A container cannot migrate live. ${vm} restarts, and keeps only its files.` : undefined,
     label: "Migrate",
     title: `Migrate ${vm}${to && ` to ${to}`}`,
     command: (values) => cli("migrate", vm, option("--to", values.to ?? to), !!values.restart && "--restart"),
@@ -34,13 +39,12 @@ export function targetsOf(from: string | undefined): [string, string][] {
 }
 
 export function migrate(vm: Vm): Action {
-  return {
-    ...migrateTo(vm.name, ""),
-    fields: [
-      { name: "to", label: "Target host", choices: targetsOf(vm.host) },
-      { name: "restart", label: "Restart it on the target instead of migrating it live", kind: "check" },
-    ],
-  };
+  const action = migrateTo(vm.name, "");
+  const fields: Field[] = [{ name: "to", label: "Target host", choices: targetsOf(vm.host) }];
+  if (!action.warning) {
+    fields.push({ name: "restart", label: "Restart it on the target instead of migrating it live", kind: "check" });
+  }
+  return { ...action, fields };
 }
 
 export function cancelMigration(vm: string): Action {
@@ -136,12 +140,26 @@ export function removeSnapshot(snapshot: string): Action {
   };
 }
 
+/** Makes an action fail if another VM has taken the name while its dialog was open. */
+function onlyFor(vm: Vm, action: Action): Action {
+  return {
+    ...action,
+    run: async (values, progress) => {
+      const [now] = (await get("/overview", { vm: [vm.name] })).vms;
+      if (now && now.shortId !== vm.shortId) {
+        throw new Error(`${vm.name} was replaced by a new VM of that name. Close this dialog and look at it first`);
+      }
+      return action.run(values, progress);
+    },
+  };
+}
+
 /** Returns the actions that suit a VM's state. */
 export function actionsOf(vm: Vm, isMoving: boolean): (Action | false)[] {
   const { name, state } = vm;
-  const rests = ["stopped", "ended", "failed"].includes(state);
+  const rests = AT_REST.includes(state);
   const reachable = state !== "lost" && state !== "unknown";
-  return [
+  const actions: (Action | false)[] = [
     rests && simple("Start", "start", name),
     state === "paused" && simple("Unpause", "unpause", name),
     state === "sleeping" && simple("Wake", "wake", name),
@@ -167,6 +185,7 @@ export function actionsOf(vm: Vm, isMoving: boolean): (Action | false)[] {
       run: () => goAfter(remove("/vms/{vm}", { vm: name, force: !rests }), href("vms")),
     },
   ];
+  return actions.map((action) => action && onlyFor(vm, action));
 }
 
 export function runVm(image: string): Action {

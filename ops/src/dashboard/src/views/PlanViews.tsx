@@ -69,7 +69,7 @@ export function DrainView({ host }: { host: string }) {
                   checked={allowRestart}
                   onChange={(event) => setAllowRestart(event.currentTarget.checked)}
                 />
-                Restart VMs that cannot migrate live
+                Also restart VMs that cannot migrate live
               </label>
             </Preview>
           );

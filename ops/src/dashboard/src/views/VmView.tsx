@@ -194,7 +194,7 @@ export function VmView({ name, tab }: { name: string; tab: string }) {
           ["Snapshots", "snapshots"],
         ]}
       />
-      <Section vm={vm} tab={tab} />
+      <Section key={vm.shortId} vm={vm} tab={tab} />
     </Page>
   );
 }

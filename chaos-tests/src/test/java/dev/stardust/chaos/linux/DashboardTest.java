@@ -62,6 +62,7 @@ class DashboardTest {
 
             // These steps cause failed requests, which the console reports.
             assertErrorsAreMarked();
+            assertOutdatedDialogsChangeNothing();
             page.click(".account button", "Sign out");
             page.open(link);
             page.await(".notice", "already used");
@@ -165,6 +166,38 @@ class DashboardTest {
         assertEquals("", page.script("return document.cookie").asText());
     }
 
+    private void assertOutdatedDialogsChangeNothing() {
+        admin.out("run --name box --memory 32MiB --args rate_mibs=0");
+        user.go("vms/box");
+        user.press("Remove");
+        page.await("dialog", "Remove box");
+        admin.out("rm --force box");
+        admin.out("run -d --name box --memory 64MiB --runtime container busybox sleep 1d");
+        page.click("dialog button[type=submit]", "");
+        dismiss("dialog .notice, .task", "replaced by a new VM");
+        assertEquals("running", admin.of("box", "state"));
+
+        user.go("");
+        page.await(tile("box"), "64 MiB");
+        page.type(tile("box"), "m");
+        dismiss("dialog", "A container cannot migrate live");
+
+        user.go("deployments/app/file");
+        user.edit("32MiB", "64MiB");
+        user.preview("app: 1 changed VM");
+        admin.out("deployment scale app web=2");
+        user.press("Deploy");
+        page.click("dialog button[type=submit]", "");
+        dismiss("dialog .notice, .task", "preview it again");
+        page.await(".preview-bar", "Back to the file");
+    }
+
+    private void dismiss(String selector, String text) {
+        page.await(selector, text);
+        page.script("document.querySelector('dialog')?.close()");
+        page.awaitNone("dialog");
+    }
+
     private void assertNoMarkup() {
         assertFalse(page.has("#injected", ""));
     }
@@ -242,6 +275,7 @@ class DashboardTest {
             LocalCluster.killNode(cluster.nodes.member("node-2"));
             LocalCluster.killNode(cluster.nodes.member("node-3"));
             page.await("[data-connection=no-majority]", "cannot reach a majority");
+            page.await("[data-connection=no-majority]", "probably node-2, node-3");
             LocalCluster.killNode(first);
             page.await("[data-connection=unreachable]", "does not respond");
             assertTrue(page.has(tile("app-shell"), ""));

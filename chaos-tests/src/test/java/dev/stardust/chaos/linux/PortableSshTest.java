@@ -145,6 +145,9 @@ class PortableSshTest {
         assertEquals(143, user.run("ssh box.stardust 'kill $$'").code());
         assertEquals(new Answer(0, "y\n", ""), user.run("ssh box.stardust yes | head -1"));
         assertDisconnected(user.run("ssh bob@box.stardust true"), "there is no user bob");
+        assertEquals(
+                new Answer(0, "0\n", ""),
+                user.run("ssh box.stardust mv /etc/passwd / && \"$STARDUST\" ssh box 'id -u; mv /passwd /etc'"));
     }
 
     private static void assertTreesAreCopied(SshUser user) throws Exception {

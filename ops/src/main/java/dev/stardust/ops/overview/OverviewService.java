@@ -33,6 +33,9 @@ public final class OverviewService {
     /** A host that does not respond must not delay the news of the others. */
     private static final long LOAD_WAIT_MS = 200;
 
+    /** Enough to tell a VM from an earlier one of its name. */
+    private static final int SHORT_ID_LENGTH = 8;
+
     private final Supplier<Member> node;
     private final VmService vms;
     private final MoveViews moves;
@@ -72,7 +75,9 @@ public final class OverviewService {
                                     HostView.of(picture).stream()
                                             .map(host -> host(member, picture, host, cutOff))
                                             .toList(),
-                                    Stream.of(listed).map(OverviewService::vm).toList(),
+                                    Stream.of(listed)
+                                            .map(vm -> vm(vm, picture.idOf(vm.name())))
+                                            .toList(),
                                     moving));
         });
     }
@@ -108,7 +113,7 @@ public final class OverviewService {
                 view.labels());
     }
 
-    private static Dashboard.Vm vm(Vms.Vm vm) {
+    private static Dashboard.Vm vm(Vms.Vm vm, String id) {
         return new Dashboard.Vm(
                 vm.name(),
                 vm.host(),
@@ -117,7 +122,9 @@ public final class OverviewService {
                 unlessEmpty(vm.health()),
                 unlessEmpty(vm.deployment()),
                 vm.operation(),
-                unlessEmpty(vm.reason()));
+                unlessEmpty(vm.reason()),
+                id == null ? null : id.substring(0, Math.min(id.length(), SHORT_ID_LENGTH)),
+                unlessEmpty(vm.hypervisor()));
     }
 
     private static String unlessEmpty(String text) {

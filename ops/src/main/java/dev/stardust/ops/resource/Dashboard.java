@@ -104,7 +104,11 @@ public final class Dashboard {
             int vms,
             @Needed Map<String, String> labels) {}
 
-    /** A VM, with the fields of {@link Vms.Vm} that a map needs. Those that would be empty are missing. */
+    /**
+     * A VM, with the fields of {@link Vms.Vm} that a map needs. Those that would be empty are missing.
+     *
+     * @param shortId differs between VMs that have had the same name
+     */
     public record Vm(
             @Needed String name,
             @Needed String host,
@@ -117,7 +121,9 @@ public final class Dashboard {
             @OneOf({"starting", "healthy", "unhealthy"}) String health,
             String deployment,
             String operation,
-            String reason) {}
+            String reason,
+            String shortId,
+            String hypervisor) {}
 
     /**
      * A VM's move between two hosts.

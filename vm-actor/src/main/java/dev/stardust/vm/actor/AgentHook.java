@@ -26,7 +26,8 @@ final class AgentHook implements VmHook {
             agents.suspend(vm.name()).toCompletableFuture().join();
             if (suspension.sleeps() && suspension.guests().hasClients(vm.name())) {
                 throw new ClusterException(
-                        ErrorCode.CONFLICT, "an exec, attach or cp is in progress. Try again when it has finished");
+                        ErrorCode.CONFLICT,
+                        "an exec, attach, cp, ssh or port-forward is in progress. Try again when it has finished");
             }
             next.run();
         } catch (IOException | RuntimeException e) {
