@@ -110,7 +110,9 @@ export function HostView({ name, tab }: { name: string; tab: string }) {
       actions={isAdministrator() && <Actions host={host} />}
     >
       {host.reason && host.reason !== "drained" && (
-        <Notice tone={status.tone === "bad" ? "bad" : "warn"}>{sentence(host.reason.replace(/^not renewed/, "Its lease was $&"))}</Notice>
+        <Notice tone={status.tone === "bad" ? "bad" : "warn"}>
+          {sentence(host.reason.replace(/^not renewed/, "Its lease was $&"))}
+        </Notice>
       )}
       <Tabs
         base={["hosts", name]}

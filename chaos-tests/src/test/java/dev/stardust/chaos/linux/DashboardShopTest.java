@@ -60,7 +60,7 @@ class DashboardShopTest {
         awaitPage("orders", "book");
 
         user.go("vms/shop-redis/terminal");
-        user.browser.await(".xterm-rows", "shop-redis");
+        user.browser.await(".xterm-rows", "#");
         user.browser.type(".xterm-helper-textarea", "redis-cli ping" + Browser.ENTER);
         user.browser.await(".xterm-rows", "PONG");
     }

@@ -166,7 +166,7 @@ class DashboardTest {
         assertEquals("", page.script("return document.cookie").asText());
     }
 
-    private void assertOutdatedDialogsChangeNothing() {
+    private void assertOutdatedDialogsChangeNothing() throws Exception {
         admin.out("run --name box --memory 32MiB --args rate_mibs=0");
         user.go("vms/box");
         user.press("Remove");

@@ -41,7 +41,6 @@ final class DashboardFiles {
         ctx.header("Content-Security-Policy", POLICY)
                 .header("X-Content-Type-Options", "nosniff")
                 .header("Referrer-Policy", "no-referrer")
-                .header("Cross-Origin-Opener-Policy", "same-origin")
                 .header("Cache-Control", "no-cache");
         if (!mayCarryToken.test(ctx)) {
             // The page would ask for a token, and the browser would send it in plain text.
