@@ -55,7 +55,11 @@ public final class StatusChecks {
         this.api = api;
     }
 
-    /** @param up the {@code stardust up} command for this host */
+    /**
+     * Runs the checks that the caller may run.
+     *
+     * @param up the {@code stardust up} command for this host
+     */
     public static List<Finding> all(Api api, String up) {
         StatusChecks checks = new StatusChecks(api);
         checks.check("hosts", "node ls", Nodes.HOSTS, StatusChecks::hosts);
