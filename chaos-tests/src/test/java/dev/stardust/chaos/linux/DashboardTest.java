@@ -167,12 +167,14 @@ class DashboardTest {
     }
 
     private void assertOutdatedDialogsChangeNothing() throws Exception {
+        admin.out("image import --name tiny "
+                + ContainerArchive.write(cluster.nodes.folder().resolve("tiny.tar"), "{}"));
         admin.out("run --name box --memory 32MiB --args rate_mibs=0");
         user.go("vms/box");
         user.press("Remove");
         page.await("dialog", "Remove box");
         admin.out("rm --force box");
-        admin.out("run -d --name box --memory 64MiB --runtime container busybox sleep 1d");
+        admin.out("run -d --name box --memory 64MiB --runtime container tiny sleep 1d");
         page.click("dialog button[type=submit]", "");
         dismiss("dialog .notice, .task", "replaced by a new VM");
         assertEquals("running", admin.of("box", "state"));
