@@ -83,7 +83,8 @@ class DashboardShopTest {
 
     private void updateAndRollBack() {
         user.go("deployments/shop/file");
-        user.edit("Welcome", "Hello");
+        // The converted file has the greeting in a secret, which now goes to another variable.
+        user.edit("GREETING:", "GREETING: Hello\n      FORMER_GREETING:");
         user.preview("shop: ");
         user.press("Deploy");
         user.confirm();

@@ -187,7 +187,7 @@ class DashboardTest {
         user.go("deployments/app/file");
         user.edit("32MiB", "64MiB");
         user.preview("app: 1 changed VM");
-        admin.out("deployment scale app web=2");
+        admin.out("rm --force app-web-1");
         user.press("Deploy");
         page.click("dialog button[type=submit]", "");
         dismiss("dialog .notice, .task", "preview it again");
