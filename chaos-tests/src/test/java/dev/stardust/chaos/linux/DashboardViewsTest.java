@@ -107,7 +107,7 @@ class DashboardViewsTest {
     @Test
     void aMigrationIsSeenMoving() throws Exception {
         fill();
-        user.browser.resize(1180, 640);
+        user.browser.resize(1280, 660);
         startSlowMigration();
         user.browser.await(".arrows.flowing path", "");
         user.browser.await("[data-outline=shop-db]", "from ");
