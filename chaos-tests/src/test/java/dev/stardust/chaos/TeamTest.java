@@ -34,6 +34,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Tag;
@@ -109,14 +110,15 @@ class TeamTest {
             cluster.run("web", admin.at(), 32, GUEST);
             cluster.run("db", third, 32, GUEST);
             String worker = admin.of("db", "workerPid");
-            Cli client = logIn("client", "--role administrator", admin);
+            AtomicReference<Cli> client = new AtomicReference<>(logIn("client", "--role administrator", admin));
             AtomicInteger moves = new AtomicInteger();
             AtomicBoolean done = new AtomicBoolean();
             FutureTask<Void> work = new FutureTask<>(() -> {
                 while (!done.get()) {
-                    client.run("migrate", "web", "--to", "node-" + (2 - moves.get() % 2))
+                    client.get()
+                            .run("migrate", "web", "--to", "node-" + (2 - moves.get() % 2))
                             .ok();
-                    client.run("ps").ok();
+                    client.get().run("ps").ok();
                     moves.incrementAndGet();
                 }
                 return null;
@@ -126,6 +128,9 @@ class TeamTest {
                 awaitMove(moves, work);
                 admin.out("token rotate");
                 admin.out("cluster rotate-ca");
+                awaitMove(moves, work);
+                // A login lasts for one rotation.
+                client.set(logIn("again", "--role administrator", admin));
                 awaitMove(moves, work);
                 LocalCluster.killNode(third);
                 admin.out("token rotate");
