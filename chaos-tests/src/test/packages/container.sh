@@ -56,8 +56,9 @@ case "$format" in
     ;;
   readme)
     git clone --quiet --depth 1 "file://$checkout" "$work/root/root/stardust"
-    # The host's Maven settings and libraries, and the certificates of its proxy, if any.
+    # The host's Maven and npm settings and libraries, and the certificates of its proxy, if any.
     [ ! -d ~/.m2 ] || cp -a ~/.m2 "$work/root/root/"
+    [ ! -f ~/.npmrc ] || cp ~/.npmrc "$work/root/root/"
     [ ! -d /usr/local/share/ca-certificates ] || cp -a /usr/local/share/ca-certificates "$work/root/usr/local/share/"
     # Only the downloads get the host's network. The node would compete for the host's ports.
     nspawn --resolv-conf=copy-host --as-pid2 /input/readme.sh download

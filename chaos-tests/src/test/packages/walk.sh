@@ -110,6 +110,8 @@ not as bob cat /var/lib/stardust/token
 prints "listens on" journalctl -u stardust
 uses_class_archives
 prints stardust_ busybox wget -qO- --header "Authorization: Bearer $(</var/lib/stardust/token)" http://127.0.0.1:7700/metrics
+prints main.js busybox wget -qO- http://127.0.0.1:7700/ui/
+busybox wget -qO /dev/null http://127.0.0.1:7700/ui/assets/main.js
 ok "a member of the group runs VMs, another user cannot, and all JVMs use their class archives"
 
 prints "not signed by a trusted authority" member image pull 192.0.2.1:4432/absent
