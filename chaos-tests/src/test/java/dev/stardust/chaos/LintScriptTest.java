@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Runs a copy of {@code scripts/lint.sh} in an empty project, with a stand-in for Maven. */
+/** Runs a copy of {@code scripts/lint.sh} in an empty project, with stand-ins for Maven and the dashboard's lint. */
 class LintScriptTest {
     private static final String UNQUOTED = "#!/bin/sh\nrm $1\n";
     private static final int TIMEOUT_S = 60;
@@ -31,6 +32,9 @@ class LintScriptTest {
         Files.writeString(project.resolve("old.sh"), UNQUOTED);
         Path maven = Files.writeString(project.resolve("mvn"), "#!/bin/sh\n! echo \"$*\" | grep -e \"$FAILING\"\n");
         Files.setPosixFilePermissions(maven, PosixFilePermissions.fromString("rwx------"));
+        Files.writeString(Files.createDirectories(project.resolve("ops/target")).resolve("classpath"), "classes");
+        Path dashboard = Files.createDirectories(project.resolve("ops/src/dashboard"));
+        Files.copy(maven, dashboard.resolve("lint.sh"), StandardCopyOption.COPY_ATTRIBUTES);
     }
 
     private Cli.Answer lint(String failingMavenArgument) throws IOException, InterruptedException {
@@ -53,8 +57,8 @@ class LintScriptTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"spotless:check, Spotless", "-Plint, Error Prone"})
-    void failsAndNamesTheMavenStepThatFailed(String argument, String step) throws Exception {
+    @CsvSource({"spotless:check, Spotless", "-Plint, Error Prone", "classes, Biome or tsc"})
+    void failsAndNamesTheStepThatFailed(String argument, String step) throws Exception {
         Cli.Answer answer = lint(argument).refused(1, "the lint failed: " + step);
         assertEquals(1, answer.err().lines().count(), answer::toString);
     }
