@@ -40,43 +40,36 @@ public record ClusterStatus(Supplier<Member> node) {
     public CompletionStage<Cluster> cluster() {
         Member member = node.get();
         boolean cutOff = member.lacksMajority();
-        return shown(member, cutOff)
-                .thenApplyAsync(
-                        picture -> {
-                            StoreStats stats = member.store().stats();
-                            Optional<RingSnapshot> ring = member.registry()
-                                    .now()
-                                    .get(RingSnapshot.KEY)
-                                    .map(e -> RingSnapshot.fromJson(e.value()));
-                            return new Cluster(
-                                    member.identity().cluster(),
-                                    member.registry()
-                                            .leader()
-                                            .filter(known -> !cutOff)
-                                            .map(picture::hostName)
-                                            .orElse(Nodes.NO_LEADER),
-                                    member.registry().leaderTerm().orElse(0),
-                                    picture.hosts().size(),
-                                    picture.living().size(),
-                                    picture.vms().size(),
-                                    picture.all(Kind.IMAGES).size(),
-                                    stats.chunks(),
-                                    stats.storedBytes(),
-                                    ring.map(RingSnapshot::epoch).orElse(null),
-                                    ring.map(RingSnapshot::replication).orElse(null),
-                                    ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
-                                            .orElse(null),
-                                    member.speaksTls(),
-                                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
-                                            .orElse(null),
-                                    picture.full().stream()
-                                            .map(picture::hostName)
-                                            .sorted()
-                                            .toList(),
-                                    switching(member, picture),
-                                    losses(picture, member.registry().voters()));
-                        },
-                        LANE);
+        return shown(member, cutOff).thenApplyAsync(picture -> describe(member, picture, cutOff), LANE);
+    }
+
+    private static Cluster describe(Member member, Picture picture, boolean cutOff) {
+        StoreStats stats = member.store().stats();
+        Optional<RingSnapshot> ring =
+                member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
+        return new Cluster(
+                member.identity().cluster(),
+                member.registry()
+                        .leader()
+                        .filter(known -> !cutOff)
+                        .map(picture::hostName)
+                        .orElse(Nodes.NO_LEADER),
+                member.registry().leaderTerm().orElse(0),
+                picture.hosts().size(),
+                picture.living().size(),
+                picture.vms().size(),
+                picture.all(Kind.IMAGES).size(),
+                stats.chunks(),
+                stats.storedBytes(),
+                ring.map(RingSnapshot::epoch).orElse(null),
+                ring.map(RingSnapshot::replication).orElse(null),
+                ring.map(now -> copying(picture, CopyEntry.due(now, picture))).orElse(null),
+                member.speaksTls(),
+                ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                        .orElse(null),
+                picture.full().stream().map(picture::hostName).sorted().toList(),
+                switching(member, picture),
+                losses(picture, member.registry().voters()));
     }
 
     private static List<Nodes.Loss> losses(Picture picture, List<String> voters) {

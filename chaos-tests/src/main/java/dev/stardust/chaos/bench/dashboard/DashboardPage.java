@@ -64,7 +64,7 @@ final class DashboardPage {
         return browser.script("return window.mapShown").asDouble();
     }
 
-    /** Leaves the page for good. */
+    /** Leaves the page, and ends its requests. */
     void leave() {
         // The browser keeps no page with this listener in its back/forward cache, where its requests could stay open.
         browser.script("addEventListener('unload', () => {})");
