@@ -30,7 +30,7 @@ class AlertRulesTest {
     void everyAlertIsTestedAndDocumented() throws IOException {
         assertTrue(alertsIn(RULES).contains("StardustNoQuorum"));
         assertEquals(alertsIn(RULES), alertsIn(CASES));
-        assertEquals(alertsIn(RULES), alertsIn(Cli.home().resolve("docs/guides/monitoring.md")));
+        assertEquals(alertsIn(RULES), alertsIn(Cli.home().resolve("docs/reference/metrics.md")));
     }
 
     private static Set<String> alertsIn(Path file) throws IOException {
