@@ -30,7 +30,7 @@ final class CliCommand implements Callable<Integer> {
     @Option(
             names = "--from",
             paramLabel = "DIRECTORY",
-            description = "Use the built checkout in this directory as the older version (default: build commit "
+            description = "Use the built checkout in this directory as the older version (default: build version "
                     + Version.PREVIOUS + ").")
     private Path from;
 

@@ -34,7 +34,7 @@ final class VersionsCommand implements Callable<Integer> {
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description = "Use the built checkout in this directory as the older version (default: build commit "
+            description = "Use the built checkout in this directory as the older version (default: build version "
                     + Version.FIRST + ").")
     private Path from;
 

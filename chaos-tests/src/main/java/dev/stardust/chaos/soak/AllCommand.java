@@ -50,9 +50,9 @@ final class AllCommand implements Callable<Integer> {
         return (selected.isEmpty() ? complete : passed) ? 0 : ToolException.INTERNAL;
     }
 
-    private static SoakPart named(List<SoakPart> parts, String name) {
+    static SoakPart named(List<SoakPart> parts, String name) {
         return parts.stream()
-                .filter(part -> part.name().equals(name))
+                .filter(part -> part.name().equals(Version.withReleaseNames(name)))
                 .findFirst()
                 .orElseThrow(() -> new ToolException(
                         ToolException.USAGE,

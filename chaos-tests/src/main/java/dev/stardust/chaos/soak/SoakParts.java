@@ -81,7 +81,7 @@ final class SoakParts {
         parts.addAll(testParts(home));
         parts.addAll(kvmParts());
         Version.RELEASED.forEach(
-                commit -> parts.add(SoakPart.of("upgrade-" + commit, "soak upgrade --only " + commit)));
+                release -> parts.add(SoakPart.of("upgrade-" + release, "soak upgrade --only " + release)));
         Stream.of(PackagesCommand.Part.values())
                 .map(part -> part.name().toLowerCase(Locale.ROOT))
                 .forEach(source -> parts.add(SoakPart.of("packages-" + source, "soak packages --only " + source)));

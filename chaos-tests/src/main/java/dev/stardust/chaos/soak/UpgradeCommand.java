@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
         name = "upgrade",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
-        footer = "  ./stardust soak upgrade --only 99c1a1f",
+        footer = "  ./stardust soak upgrade --only " + Version.PREVIOUS,
         description =
                 "Test a rolling upgrade from older versions of Stardust, and check that the guests keep" + " running.")
 final class UpgradeCommand implements Callable<Integer> {
@@ -40,45 +40,44 @@ final class UpgradeCommand implements Callable<Integer> {
     private static final String LINUX = "linux";
     private static final String SLEEPER = "sleeper";
     private static final String LAYERED = "layered";
-    private static final List<String> COMMITS = Version.RELEASED;
 
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description = "Use this built checkout of commit " + Version.FIRST + ", " + Version.PREVIOUS + " or "
-                    + Version.LATEST + "; may be repeated. A commit without one is built, which takes minutes.")
+            description = "Use this built checkout of version " + Version.FIRST + ", " + Version.PREVIOUS + " or "
+                    + Version.LATEST + "; may be repeated. A version without a checkout is built, which takes minutes.")
     private List<Path> from = new ArrayList<>();
 
     @Option(
             names = "--only",
-            paramLabel = "COMMIT",
-            description = "Upgrade from this commit only (default: from each released commit).")
+            paramLabel = "VERSION",
+            description = "Upgrade only from this version, given by its name or commit (default: from each earlier version).")
     private String only;
 
     private final Map<String, Version> versions = new HashMap<>();
     private final ReportTable steps = new ReportTable("from", "step", "ms");
     private LocalCluster cluster;
     private Version today;
-    private String commit;
+    private String release;
     private String kernel;
     private int deployments;
 
     @Override
     public Integer call() throws IOException {
-        if (only != null && !COMMITS.contains(only)) {
-            throw new ToolException(ToolException.USAGE, "--only must be one of " + COMMITS + ", not '" + only + "'");
+        List<String> releases = only == null ? Version.RELEASED : List.of(Version.withReleaseNames(only));
+        if (!Version.RELEASED.containsAll(releases)) {
+            throw new ToolException(ToolException.USAGE, "--only must be one of " + Version.RELEASED + ", not '" + only + "'");
         }
         Map<String, Version> built = builtCheckouts();
-        List<String> commits = only == null ? COMMITS : List.of(only);
         String machine = MachineDescription.text();
         today = Version.today();
-        for (String next : commits) {
-            commit = next;
-            testFrom(built.get(commit));
+        for (String next : releases) {
+            release = next;
+            testFrom(built.get(release));
         }
         new Report("soak-upgrade", "Upgrade of a running cluster", "./stardust soak upgrade", System.out)
                 .add(machine)
-                .add("Three nodes of commit " + String.join(", then three of ", commits)
+                .add("Three nodes of version " + String.join(", then three of ", releases)
                         + ", with VMs, are upgraded one after the other on this machine."
                         + " Their guests keep running in the same threads, and"
                         + " nodes of both versions run, show, move, stop, start and remove each other's VMs.")
@@ -92,25 +91,25 @@ final class UpgradeCommand implements Callable<Integer> {
         for (Path folder : from) {
             Version version = Version.in(folder);
             built.put(
-                    COMMITS.stream()
+                    Version.RELEASED.stream()
                             .filter(version::isAt)
                             .findFirst()
                             .orElseThrow(() -> new ToolException(
                                     ToolException.USAGE,
-                                    "--from " + folder + " must be a checkout of one of " + COMMITS)),
+                                    "--from " + folder + " must be a checkout of one of " + Version.RELEASED)),
                     version);
         }
         return built;
     }
 
-    /** @param built null to build the commit first */
+    /** @param built null to build the release first */
     private void testFrom(Version built) throws IOException {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-upgrade-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version older = built == null ? Version.build(commit, folder.resolve(commit)) : built;
+            Version older = built == null ? Version.build(release, folder.resolve(release)) : built;
             JavaCompatibility java = new JavaCompatibility(today, folder);
-            if (commit.equals(Version.FIRST)) {
+            if (release.equals(Version.FIRST)) {
                 step("a program that embeds nodes runs with the current jars", () -> {
                     java.runEmbeddingProgram(older);
                     return null;
@@ -118,7 +117,7 @@ final class UpgradeCommand implements Callable<Integer> {
             } else {
                 step("japicmp finds no incompatible change", () -> {
                     java.compareJars(
-                            older, commit.equals(Version.LATEST) ? JavaCompatibility.SUPPORTED_API : List.of());
+                            older, release.equals(Version.LATEST) ? JavaCompatibility.SUPPORTED_API : List.of());
                     return null;
                 });
             }
@@ -148,7 +147,7 @@ final class UpgradeCommand implements Callable<Integer> {
                 "busybox",
                 "sleep",
                 "1000000");
-        if (commit.equals(Version.LATEST)) {
+        if (release.equals(Version.LATEST)) {
             leaveIdleVms(first);
         }
         runGuest(first, "one", first);
@@ -172,7 +171,7 @@ final class UpgradeCommand implements Callable<Integer> {
             require(uptimeS(firstNow) > uptimeS, "the Linux guest did not keep running after the snapshot");
             return firstNow;
         });
-        if (commit.equals(Version.LATEST)) {
+        if (release.equals(Version.LATEST)) {
             step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(firstNow));
         }
     }
@@ -279,7 +278,7 @@ final class UpgradeCommand implements Callable<Integer> {
             run(asked, "logs", "guest");
             run(asked, "stop", "guest");
             run(asked, "start", "guest");
-            if (!commit.equals(Version.FIRST)) {
+            if (!release.equals(Version.FIRST)) {
                 String snapshot = "guest-at-" + deployments;
                 run(asked, "snapshot", "create", "guest", "--name", snapshot);
                 run(there, "snapshot", "restore", "guest", snapshot);
@@ -295,7 +294,7 @@ final class UpgradeCommand implements Callable<Integer> {
                     "name: %s\nvms:\n  - {name: %s, kernel: %s, memory: 32MiB, count: 2}\n"
                             .formatted(deployment, deployment, kernel));
             run(asked, "deploy", file.toString());
-            if (!commit.equals(Version.FIRST)) {
+            if (!release.equals(Version.FIRST)) {
                 Files.writeString(file, Files.readString(file).replace("32MiB", "48MiB"));
                 run(there, "deploy", file.toString());
                 require(memoryMib(asked, deployment + "-2") == 48, deployment + " was not updated");
@@ -313,10 +312,10 @@ final class UpgradeCommand implements Callable<Integer> {
     }
 
     private Member step(String what, Step step) throws IOException {
-        System.out.println("from " + commit + ": " + what);
+        System.out.println("from " + release + ": " + what);
         long beganNs = System.nanoTime();
         Member result = step.run();
-        steps.row(commit, what, Long.toString((System.nanoTime() - beganNs) / 1_000_000));
+        steps.row(release, what, Long.toString((System.nanoTime() - beganNs) / 1_000_000));
         return result;
     }
 }

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /**
  * A built checkout of Stardust. Tests use it to run the nodes and CLI of different versions side by side.
@@ -15,23 +16,33 @@ import java.util.List;
  * @param home the checkout's directory
  */
 public record Version(Path home, String classPath) {
-    /** The oldest commit that must stay compatible. */
-    public static final String FIRST = "3ffc889";
+    /** The oldest release that must stay compatible. */
+    public static final String FIRST = "0.1a";
 
-    /** The commit whose public Java types are all kept. */
-    public static final String PREVIOUS = "99c1a1f";
+    /** The release whose public Java types are all kept. */
+    public static final String PREVIOUS = "0.1b";
 
-    /** The newest released commit. Its supported Java API is kept. */
-    static final String LATEST = "cab40dc";
+    /** The newest earlier release. Its supported Java API is kept. */
+    static final String LATEST = "0.2";
 
-    /** The released commits, from which a cluster can be upgraded. */
+    /** The names of the releases from which a cluster can be upgraded. */
     static final List<String> RELEASED = List.of(FIRST, PREVIOUS, LATEST);
 
+    private static final Map<String, String> COMMITS = Map.of(FIRST, "3ffc889", PREVIOUS, "99c1a1f", LATEST, "cab40dc");
     private static final int GIT_S = 120;
     private static final int BUILD_S = 3_600;
     private static final int COMMAND_S = 300;
     private static final String ARCHIVE = "-XX:SharedArchiveFile=";
     private static final String HOME = "-Dstardust.home=";
+
+    /** Replaces the commit hash of each release in a user's text by the release's name. */
+    static String withReleaseNames(String text) {
+        String named = text;
+        for (String release : RELEASED) {
+            named = named.replace(COMMITS.get(release), release);
+        }
+        return named;
+    }
 
     /** The current version. */
     public static Version today() {
@@ -44,18 +55,18 @@ public record Version(Path home, String classPath) {
         return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
     }
 
-    /** Builds a commit of this repository in a new directory, which takes minutes. */
-    public static Version build(String commit, Path folder) throws IOException {
+    /** Builds a release, such as {@link #FIRST}, from this repository in a new directory, which takes minutes. */
+    public static Version build(String release, Path folder) throws IOException {
         External.run(GIT_S, List.of("git", "clone", "-q", Installation.home().toString(), folder.toString()));
-        External.run(GIT_S, List.of("git", "-C", folder.toString(), "checkout", "-q", commit));
+        External.run(GIT_S, List.of("git", "-C", folder.toString(), "checkout", "-q", COMMITS.get(release)));
         External.run(BUILD_S, List.of(folder.resolve("stardust").toString(), "build"));
         return in(folder);
     }
 
-    /** Whether its directory is a checkout of this commit. */
-    boolean isAt(String commit) {
+    /** Whether its directory is a checkout of this release. */
+    boolean isAt(String release) {
         return External.run(GIT_S, List.of("git", "-C", home.toString(), "rev-parse", "HEAD"))
-                .startsWith(commit);
+                .startsWith(COMMITS.get(release));
     }
 
     /** Converts a node command line of the current version into one for this version. */

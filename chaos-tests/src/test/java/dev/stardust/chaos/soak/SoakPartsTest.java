@@ -26,6 +26,14 @@ class SoakPartsTest {
     }
 
     @Test
+    void upgradePartsHaveVersionNamesAndAlsoAcceptCommits() throws IOException {
+        List<SoakPart> parts = SoakParts.of(Cli.home());
+        assertEquals(List.of("0.1a", "0.1b", "0.2"), selected(parts, "upgrade"));
+        assertEquals("upgrade-0.2", AllCommand.named(parts, "upgrade-0.2").name());
+        assertEquals("upgrade-0.1b", AllCommand.named(parts, "upgrade-99c1a1f").name());
+    }
+
+    @Test
     void everySoakHasAPartWithValidOptions() throws IOException {
         List<SoakPart> parts = SoakParts.of(Cli.home());
         Set<String> missing = new TreeSet<>(Soaks.all().keySet());

@@ -44,7 +44,7 @@ class LegacyNodeProxiesTest {
         try {
             Serialization serialization = SerializationExtension.get(system);
             for (Map.Entry<String, String> then :
-                    recorded("messages-3ffc889.txt").entrySet()) {
+                    recorded("messages-0.1a.txt").entrySet()) {
                 byte[] bytes = Base64.getDecoder().decode(then.getValue());
                 Object message = serialization
                         .deserialize(bytes, StableCborSerializer.IDENTIFIER, then.getKey())
@@ -59,7 +59,7 @@ class LegacyNodeProxiesTest {
 
     @Test
     void oldClusterStateValuesRoundTripWithAllTheirFields() throws IOException {
-        Map<String, String> values = recorded("registry-3ffc889.txt");
+        Map<String, String> values = recorded("registry-0.1a.txt");
         Picture picture = pictureOf(values);
         assertEquals(2, picture.vms().size());
         HostEntry host = picture.hosts().get("a-67e3c593");
@@ -112,7 +112,7 @@ class LegacyNodeProxiesTest {
     @Test
     void readsAnOldVmRecord(@TempDir Path folder) throws IOException {
         Path file = folder.resolve("vm.json");
-        Files.write(file, bytes("vm-3ffc889.json"));
+        Files.write(file, bytes("vm-0.1a.json"));
         VmRecord vm = SealedJson.read(file, "stardust-vm", 1, VmRecord.class);
         assertEquals("l1", vm.name());
         assertEquals(

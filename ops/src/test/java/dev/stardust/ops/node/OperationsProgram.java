@@ -18,8 +18,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A program that embeds two nodes with the Java API of commit 3ffc889. It must use nothing else, not even JUnit: {@code soak upgrade}
- * compiles this file against that commit and runs it with the current jars.
+ * A program that embeds two nodes with the Java API of version 0.1a. It must use nothing else, not even JUnit:
+ * {@code soak upgrade} compiles this file against that version and runs it with the current jars.
  */
 @SuppressWarnings("deprecation")
 public final class OperationsProgram {

@@ -40,7 +40,7 @@ final class RecordedWorkerMain {
 
     public static void main(String[] args) throws IOException {
         RecordedWorkerMain worker;
-        try (InputStream recording = RecordedWorkerMain.class.getResourceAsStream("/upgrade/worker-3ffc889.txt")) {
+        try (InputStream recording = RecordedWorkerMain.class.getResourceAsStream("/upgrade/worker-0.1a.txt")) {
             worker = new RecordedWorkerMain(new String(recording.readAllBytes(), StandardCharsets.UTF_8));
         }
         try (ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
