@@ -51,7 +51,8 @@ final class UpgradeCommand implements Callable<Integer> {
     @Option(
             names = "--only",
             paramLabel = "VERSION",
-            description = "Upgrade only from this version, given by its name or commit (default: from each earlier version).")
+            description =
+                    "Upgrade only from this version, given by its name or commit (default: from each earlier version).")
     private String only;
 
     private final Map<String, Version> versions = new HashMap<>();
@@ -66,7 +67,8 @@ final class UpgradeCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         List<String> releases = only == null ? Version.RELEASED : List.of(Version.withReleaseNames(only));
         if (!Version.RELEASED.containsAll(releases)) {
-            throw new ToolException(ToolException.USAGE, "--only must be one of " + Version.RELEASED + ", not '" + only + "'");
+            throw new ToolException(
+                    ToolException.USAGE, "--only must be one of " + Version.RELEASED + ", not '" + only + "'");
         }
         Map<String, Version> built = builtCheckouts();
         String machine = MachineDescription.text();

@@ -43,8 +43,7 @@ class LegacyNodeProxiesTest {
         ActorSystem system = WireSamples.system(NodeWireTypes.all());
         try {
             Serialization serialization = SerializationExtension.get(system);
-            for (Map.Entry<String, String> then :
-                    recorded("messages-0.1a.txt").entrySet()) {
+            for (Map.Entry<String, String> then : recorded("messages-0.1a.txt").entrySet()) {
                 byte[] bytes = Base64.getDecoder().decode(then.getValue());
                 Object message = serialization
                         .deserialize(bytes, StableCborSerializer.IDENTIFIER, then.getKey())
