@@ -4,6 +4,8 @@
  *   noise write FILE MIB   writes a file, with the same content in every run
  *   noise check FILE MIB   exits with 1 unless the file has that content
  *   noise churn MIB RATE   verifies and rewrites memory at RATE bytes per second, and prints a line after each pass
+ *   noise scatter FILE MIB PERCENT SEED
+ *                          rewrites that share of the file's pages, chosen at random, and prints their number
  */
 #include <fcntl.h>
 #include <stdint.h>
@@ -44,6 +46,21 @@ static int file(const char *path, uint64_t mib, int writing) {
   return writing && fsync(fd) != 0 ? perror(path), 1 : 0;
 }
 
+static int scatter(const char *path, uint64_t pages, int percent, uint64_t seed) {
+  uint64_t words[WORDS], written = 0;
+  int fd = open(path, O_WRONLY);
+  if (fd < 0) return perror(path), 1;
+  srand48(seed);
+  for (uint64_t page = 0; page < pages; page++) {
+    if (drand48() * 100 >= percent) continue;
+    fill(words, page, seed);
+    if (pwrite(fd, words, PAGE, page * PAGE) != PAGE) return fail("I/O failed", page);
+    written++;
+  }
+  printf("%llu\n", (unsigned long long)written);
+  return 0;
+}
+
 static double seconds(void) {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
@@ -73,6 +90,8 @@ int main(int argc, char **argv) {
   if (argc == 4 && strcmp(argv[1], "write") == 0) return file(argv[2], atoll(argv[3]), 1);
   if (argc == 4 && strcmp(argv[1], "check") == 0) return file(argv[2], atoll(argv[3]), 0);
   if (argc == 4 && strcmp(argv[1], "churn") == 0) return churn(atoll(argv[2]) * PAGES_PER_MIB, atof(argv[3]));
-  fputs("usage: noise write|check FILE MIB, or noise churn MIB RATE\n", stderr);
+  if (argc == 6 && strcmp(argv[1], "scatter") == 0)
+    return scatter(argv[2], atoll(argv[3]) * PAGES_PER_MIB, atoi(argv[4]), atoll(argv[5]));
+  fputs("usage: noise write|check FILE MIB, noise churn MIB RATE, or noise scatter FILE MIB PERCENT SEED\n", stderr);
   return 2;
 }

@@ -48,6 +48,7 @@ final class StateCommand implements Callable<Integer> {
     enum Part {
         SAVES,
         INCREMENTAL,
+        SCATTERED,
         STARTS,
         BOOTS,
         LARGE,
@@ -65,7 +66,7 @@ final class StateCommand implements Callable<Integer> {
             paramLabel = "PART",
             split = ",",
             description =
-                    "Run only these parts, separated by commas: saves, incremental, starts, boots, large, gc (default: all).")
+                    "Run only these parts, separated by commas: saves, incremental, scattered, starts, boots, large, gc (default: all).")
     private List<Part> parts = List.of(Part.values());
 
     @Override
@@ -93,8 +94,11 @@ final class StateCommand implements Callable<Integer> {
             if (parts.contains(Part.INCREMENTAL)) {
                 report.add(new IncrementalBench(cluster, type).measure(rounds));
             }
-            if (parts.contains(Part.STARTS) || parts.contains(Part.BOOTS)) {
+            if (Stream.of(Part.SCATTERED, Part.STARTS, Part.BOOTS).anyMatch(parts::contains)) {
                 type.accept("image build busybox");
+            }
+            if (parts.contains(Part.SCATTERED)) {
+                report.add(new ScatteredBench(cluster, type, folder).measure(rounds));
             }
             if (parts.contains(Part.STARTS)) {
                 report.add(starts(type, cluster, node, folder.resolve("first.smolmachine")));

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.arrival;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -27,7 +28,7 @@ public final class ArrivingFile implements AutoCloseable {
     /** The file name suffix. */
     public static final String END = ".arriving";
 
-    private final Manifest manifest;
+    private final PatchedManifest content;
     private final int shift;
     private final NavigableMap<Long, NativeFile> data = new TreeMap<>();
 
@@ -41,14 +42,13 @@ public final class ArrivingFile implements AutoCloseable {
      */
     public record Part(long offset, Path file, Path whole) {}
 
-    /** Opens a file that was created since the host last booted, to continue filling it. */
-    ArrivingFile(Path file, Manifest manifest) throws IOException {
-        this(file, List.of(new Part(0, file, null)), manifest);
-    }
-
-    /** Opens content that is stored in parts. {@code file} only names the marker file. */
-    ArrivingFile(Path file, List<Part> parts, Manifest manifest) throws IOException {
-        this.manifest = manifest;
+    /**
+     * Opens content that was created since the host last booted, to continue filling it. {@code file} only names the
+     * marker file.
+     */
+    ArrivingFile(Path file, List<Part> parts, PatchedManifest content) throws IOException {
+        this.content = content;
+        Manifest manifest = content.extents();
         // Older versions derive the piece size from the size of the whole memory.
         here = new PieceMarks(here(file), shift(manifest), PieceMarks.shiftFor(manifest.sizeBytes()));
         shift = here.shift();
@@ -64,27 +64,41 @@ public final class ArrivingFile implements AutoCloseable {
 
     /** Creates or replaces the file. The first piece and all zero pieces are present on return. */
     public static void create(Path file, Manifest manifest, ChunkReader chunks) throws IOException {
+        create(file, PatchedManifest.of(manifest), chunks);
+    }
+
+    /** Creates or replaces the file of saved memory that may have patches. Internal: not part of the supported API. */
+    public static void create(Path file, PatchedManifest content, ChunkReader chunks) throws IOException {
         delete(file);
         try (NativeFile empty = NativeFile.create(file)) {
-            empty.truncate(manifest.sizeBytes());
+            empty.truncate(content.extents().sizeBytes());
         }
-        create(file, List.of(new Part(0, file, null)), manifest, chunks);
+        createMarks(file, List.of(new Part(0, file, null)), content, chunks);
     }
 
     /** Creates or replaces the marker file for parts that exist. Internal: not part of the supported API. */
     public static void create(Path file, List<Part> parts, Manifest manifest, ChunkReader chunks) throws IOException {
-        int shift = shift(manifest);
-        PieceMarks.create(here(file), shift, piece -> extents(manifest, shift, piece)
+        createMarks(file, parts, PatchedManifest.of(manifest), chunks);
+    }
+
+    private static void createMarks(Path file, List<Part> parts, PatchedManifest content, ChunkReader chunks) throws IOException {
+        int shift = shift(content.extents());
+        PieceMarks.create(here(file), shift, piece -> extents(content.extents(), shift, piece)
                 .findAny()
                 .isEmpty());
-        try (ArrivingFile made = new ArrivingFile(file, parts, manifest)) {
+        try (ArrivingFile made = new ArrivingFile(file, parts, content)) {
             made.fill(0, chunks, new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
         }
     }
 
     /** Returns the chunks that {@link #create} reads. */
     public static List<ChunkId> firstChunks(Manifest manifest) {
-        return extents(manifest, shift(manifest), 0).mapToObj(manifest::id).toList();
+        return firstChunks(PatchedManifest.of(manifest));
+    }
+
+    /** Returns the chunks that {@link #create} reads. Internal: not part of the supported API. */
+    public static List<ChunkId> firstChunks(PatchedManifest content) {
+        return extents(content.extents(), shift(content.extents()), 0).boxed().flatMap(content::chunks).toList();
     }
 
     /** Deletes the memory file and its marker file. */
@@ -134,15 +148,18 @@ public final class ArrivingFile implements AutoCloseable {
 
     List<ChunkId> chunks(int[] pieces) {
         return IntStream.of(pieces)
-                .flatMap(piece -> extents(manifest, shift, piece))
-                .mapToObj(manifest::id)
+                .flatMap(piece -> extents(content.extents(), shift, piece))
+                .boxed()
+                .flatMap(content::chunks)
                 .toList();
     }
 
+    /** Two threads may fill one piece while a guest reads it, so patches are applied before anything is written. */
     void fill(int piece, ChunkReader chunks, NativeBuffer scratch) throws IOException {
+        Manifest manifest = content.extents();
         try {
             for (int extent : extents(manifest, shift, piece).toArray()) {
-                chunks.read(manifest.id(extent), manifest.length(extent), scratch.address());
+                content.readExtent(extent, chunks, scratch.address());
                 Map.Entry<Long, NativeFile> part = data.floorEntry(manifest.offset(extent));
                 part.getValue()
                         .write(manifest.offset(extent) - part.getKey(), scratch.address(), manifest.length(extent));

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.arrival;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
@@ -81,7 +82,13 @@ public final class MemoryArrival implements AutoCloseable {
      */
     public MemoryArrival(Path arriving, Path whole, Manifest manifest, ChunkTier source, Listener listener)
             throws IOException {
-        this(arriving, List.of(new ArrivingFile.Part(0, arriving, whole)), manifest, source, Duration.ZERO, listener);
+        this(arriving, whole, PatchedManifest.of(manifest), source, listener);
+    }
+
+    /** Creates a loader for saved memory that may have patches. Internal: not part of the supported API. */
+    public MemoryArrival(Path arriving, Path whole, PatchedManifest content, ChunkTier source, Listener listener)
+            throws IOException {
+        this(arriving, List.of(new ArrivingFile.Part(0, arriving, whole)), content, source, Duration.ZERO, listener);
     }
 
     /**
@@ -97,7 +104,12 @@ public final class MemoryArrival implements AutoCloseable {
             Duration quiet,
             Listener listener)
             throws IOException {
-        file = new ArrivingFile(name, parts, manifest);
+        this(name, parts, PatchedManifest.of(manifest), source, quiet, listener);
+    }
+
+    private MemoryArrival(Path name, List<ArrivingFile.Part> parts, PatchedManifest content, ChunkTier source, Duration quiet, Listener listener)
+            throws IOException {
+        file = new ArrivingFile(name, parts, content);
         this.name = name;
         this.parts = parts;
         this.source = source;

@@ -33,6 +33,11 @@ public final class ImageExporter {
      * @throws dev.stardust.chunk.chunk.CorruptChunkException if a chunk does not match the manifest
      */
     public void export(Manifest manifest, NativeFile file, Progress progress) throws IOException {
+        export(PatchedManifest.of(manifest), file, progress);
+    }
+
+    void export(PatchedManifest image, NativeFile file, Progress progress) throws IOException {
+        Manifest manifest = image.extents();
         file.truncate(manifest.sizeBytes());
         AtomicInteger next = new AtomicInteger();
         Tally written = new Tally(progress, manifest.dataBytes());
@@ -40,7 +45,7 @@ public final class ImageExporter {
             List<Future<Void>> parts = new ArrayList<>();
             for (int i = 0; i < threads; i++) {
                 parts.add(pool.threads().submit(() -> {
-                    new Part(manifest, file, written).write(next);
+                    new Part(image, file, written).write(next);
                     return null;
                 }));
             }
@@ -69,6 +74,7 @@ public final class ImageExporter {
 
     /** The work of one thread. */
     private final class Part {
+        private final PatchedManifest image;
         private final Manifest manifest;
         private final NativeFile file;
         private final Tally written;
@@ -76,8 +82,9 @@ public final class ImageExporter {
         private long begin;
         private int filled;
 
-        Part(Manifest manifest, NativeFile file, Tally written) {
-            this.manifest = manifest;
+        Part(PatchedManifest image, NativeFile file, Tally written) {
+            this.image = image;
+            this.manifest = image.extents();
             this.file = file;
             this.written = written;
         }
@@ -99,7 +106,7 @@ public final class ImageExporter {
                 flush();
                 begin = manifest.offset(i);
             }
-            chunks.read(manifest.id(i), length, window.address() + filled);
+            image.readExtent(i, chunks, window.address() + filled);
             filled += length;
         }
 

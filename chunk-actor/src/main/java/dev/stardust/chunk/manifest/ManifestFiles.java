@@ -26,11 +26,15 @@ public final class ManifestFiles {
 
     /** Writes the content of a manifest to a file, atomically. */
     public static void copy(ChunkTier chunks, ChunkId root, Path target) throws IOException {
-        Manifest manifest = ManifestStore.read(root, chunks);
+        copy(chunks, PatchedManifest.of(ManifestStore.read(root, chunks)), target);
+    }
+
+    /** Writes saved memory to a file, atomically. */
+    public static void copy(ChunkTier chunks, PatchedManifest manifest, Path target) throws IOException {
         Set<ChunkId> missing = new LinkedHashSet<>();
-        for (int i = 0; i < manifest.count(); i++) {
-            if (!chunks.seemsToHave(manifest.id(i))) {
-                missing.add(manifest.id(i));
+        for (ChunkId id : manifest.chunks().toList()) {
+            if (!chunks.seemsToHave(id)) {
+                missing.add(id);
             }
         }
         chunks.await(missing);

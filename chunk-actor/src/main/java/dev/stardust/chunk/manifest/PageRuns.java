@@ -1,5 +1,6 @@
 package dev.stardust.chunk.manifest;
 
+import java.util.BitSet;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -90,6 +91,32 @@ public final class PageRuns {
         }
     }
 
+    /**
+     * Stores each of these pages as a chunk of its own, even if it is zero. Internal: not part of the supported API.
+     *
+     * @param pages pages beyond {@code length} are ignored
+     */
+    public static Manifest storePages(long address, long length, BitSet pages, ChunkSink sink, int threads)
+            throws IOException {
+        try (ChunkPipeline pipeline = new ChunkPipeline(sink, threads)) {
+            ChunkPipeline.Batch batch = pipeline.take();
+            int filled = 0;
+            for (int page = pages.nextSetBit(0); page >= 0 && page < length / PAGE_BYTES; page = pages.nextSetBit(page + 1)) {
+                if (filled == ChunkPipeline.BATCH_BYTES) {
+                    pipeline.submit(batch);
+                    batch = pipeline.take();
+                    filled = 0;
+                }
+                long at = (long) page * PAGE_BYTES;
+                NativeBuffer.copy(address + at, batch.address() + filled, PAGE_BYTES);
+                batch.add(at, filled, PAGE_BYTES);
+                filled += PAGE_BYTES;
+            }
+            pipeline.submit(batch);
+            return pipeline.finish(length);
+        }
+    }
+
     /** Returns the length of the run of non-zero pages at {@code at}, or 0 if that page is zero. */
     private static int run(long address, long at, long length, LongPredicate mayHold) {
         long end = Math.min(length, (at / WINDOW_BYTES + 1) * WINDOW_BYTES);
@@ -106,6 +133,10 @@ public final class PageRuns {
      * @throws IOException also if a chunk does not match the manifest
      */
     public static void materialise(Manifest manifest, ChunkSource source, Path target) throws IOException {
+        materialise(PatchedManifest.of(manifest), source, target);
+    }
+
+    static void materialise(PatchedManifest manifest, ChunkSource source, Path target) throws IOException {
         ChunkReader checked = source instanceof ChunkTier tier
                 ? tier
                 : (id, length, address) -> {

@@ -1,5 +1,7 @@
 package dev.stardust.chunk.arrival;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
+import java.util.List;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -172,7 +174,7 @@ class MemoryArrivalTest {
     void unusedHeadroomDoesNotEnlargePieces() throws Exception {
         Manifest large = manifest.sized(8L << 30);
         ArrivingFile.create(file, large, store);
-        try (ArrivingFile opened = new ArrivingFile(file, large)) {
+        try (ArrivingFile opened = new ArrivingFile(file, List.of(new ArrivingFile.Part(0, file, null)), PatchedManifest.of(large))) {
             assertEquals(PIECE, opened.pieceBytes());
             assertEquals(PIECES / 2, opened.lacking().cardinality());
         }

@@ -1,5 +1,8 @@
 package dev.stardust.ops.bundle;
 
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.PatchedManifest;
+import java.io.IOException;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -49,10 +52,29 @@ public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker 
             return member.withFiles(() ->
                             new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
                     .thenCompose(stored -> snapshot != null
-                            ? contents(request, stored, snapshot.policy(), snapshot.made())
+                            ? packSnapshot(request, snapshot, stored)
                             : collectGarbage(request, picture)
                                     .thenCompose(collected -> packNow(request, picture, stored)));
         });
+    }
+
+    private CompletionStage<Contents> packSnapshot(Bundles.Pack request, SnapshotEntry snapshot, ResolvedSpec saved) {
+        CompletionStage<ResolvedSpec> plain = saved.memory() == null || Boolean.FALSE.equals(request.memory())
+                ? CompletableFuture.completedStage(saved)
+                : node.get().withFiles(() -> withoutPatches(saved));
+        return plain.thenCompose(vm -> contents(request, vm, snapshot.policy(), snapshot.made()));
+    }
+
+    /** Below its patches, an incremental snapshot has pages that the guest has overwritten, such as erased secrets. */
+    private ResolvedSpec withoutPatches(ResolvedSpec saved) throws IOException {
+        ChunkTier ring = node.get().chunks().tier();
+        PatchedManifest memory = PatchedManifest.read(ChunkId.ofHex(saved.memory()), ring);
+        if (memory.patches().count() == 0) {
+            return saved;
+        }
+        ChunkId flat = ManifestStore.write(memory.flatten(ring), ring);
+        ring.sync();
+        return saved.toBuilder().memory(flat.hex()).build();
     }
 
     private CompletionStage<Void> collectGarbage(Bundles.Pack request, Picture picture) {

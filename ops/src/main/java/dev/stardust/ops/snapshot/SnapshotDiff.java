@@ -1,5 +1,6 @@
 package dev.stardust.ops.snapshot;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles.Stamp;
@@ -98,8 +99,8 @@ public record SnapshotDiff(Settings settings, Supplier<Member> node, JobTracker 
     }
 
     private PartDiff part(String name, ChunkId before, ChunkId after, ChunkTier ring) throws IOException {
-        Manifest was = ManifestStore.read(before, ring);
-        Manifest is = ManifestStore.read(after, ring);
+        PatchedManifest was = read(name, before, ring);
+        PatchedManifest is = read(name, after, ring);
         long bytes = Math.max(is.bytesOtherThan(was), was.bytesOtherThan(is));
         Set<String> notes = new TreeSet<>();
         List<FileDiff> files = List.of();
@@ -114,6 +115,10 @@ public record SnapshotDiff(Settings settings, Supplier<Member> node, JobTracker 
             notes.add((files.size() - MAX_FILES) + " more files have changed");
         }
         return new PartDiff(name, bytes, files.stream().limit(MAX_FILES).toList(), List.copyOf(notes));
+    }
+
+    private static PatchedManifest read(String name, ChunkId root, ChunkTier ring) throws IOException {
+        return name.equals(MEMORY) ? PatchedManifest.read(root, ring) : PatchedManifest.of(ManifestStore.read(root, ring));
     }
 
     private Map<String, Stamp> files(ChunkId root, ChunkTier ring, Set<String> notes) throws IOException {

@@ -159,7 +159,9 @@ public final class SnapshotDesk {
                 how.devices(),
                 null,
                 label.part() == null ? null : true,
-                how.disksAlone() ? null : parent);
+                how.disksAlone() ? null : parent,
+ null,
+ picture.allHaveLevel(HostEntry.PATCH_LEVEL) ? true : null);
     }
 
     /** Returns null unless the reports are wanted and the VM is running. */

@@ -95,8 +95,11 @@ public record HostEntry(
     /** Adds the history of each host's load, and waiting for its next event. */
     public static final int DASHBOARD_LEVEL = 16;
 
+    /** Adds patches in the saved memory of incremental snapshots. */
+    public static final int PATCH_LEVEL = 17;
+
     /** The feature level of this version. */
-    public static final int LEVEL = DASHBOARD_LEVEL;
+    public static final int LEVEL = PATCH_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

@@ -56,9 +56,18 @@ public final class BaseExport {
 
     /**
      * The name of a file with one bit per 64 KiB window of RAM, lowest bit first. If it exists, {@link #MEMORY} holds
-     * only these windows, and the others are as in the parent.
+     * only these windows and the {@link #PAGES}, and the rest is as in the parent.
      */
     public static final String WINDOWS = "memory.windows";
+
+    /** The argument of {@link #AHEAD} with the number of {@link #PAGES} that may be exported. The default is 0. */
+    public static final String MAX_PAGES = "maxPages";
+
+    /**
+     * The name of a file with one bit per page, lowest bit first. {@link #MEMORY} holds these pages in addition to the
+     * {@link #WINDOWS}. Older workers do not write it.
+     */
+    public static final String PAGES = "memory.pages";
 
     private BaseExport() {}
 

@@ -1,5 +1,6 @@
 package dev.stardust.vm.snapshot;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -17,17 +18,32 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The saved memory whose chunks an incremental snapshot reuses. The new manifest does not refer to the parent's. */
-record ParentMemory(String id, Manifest manifest) {
+/**
+ * The saved memory whose chunks an incremental snapshot reuses. The new manifest does not refer to the parent's.
+ *
+ * @param maxPages how many single pages the snapshot may store
+ */
+record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
     private static final Logger LOG = LoggerFactory.getLogger(ParentMemory.class);
     private static final long WINDOW_BYTES = (long) PageRuns.WINDOW_PAGES * PageRuns.PAGE_BYTES;
 
-    /** Returns empty if the snapshot must copy all memory. Blocks. */
-    static Optional<ParentMemory> load(String id, long sizeBytes, ChunkNode chunks) {
+    /** Each page and the hole after it count towards the manifest's limit. Half of that limit is left for windows. */
+    private static final int MAX_CHUNKS_WITH_PAGES = ManifestStore.MAX_EXTENTS / 4;
+
+    /**
+     * Returns empty if the snapshot must copy all memory. Blocks.
+     *
+     * @param patches whether all hosts can read patches
+     */
+    static Optional<ParentMemory> load(String id, long sizeBytes, boolean patches, ChunkNode chunks) {
         try {
-            Manifest manifest = ManifestStore.read(ChunkId.ofHex(id), chunks.tier());
-            return manifest.sizeBytes() == sizeBytes && isReusable(manifest, chunks)
-                    ? Optional.of(new ParentMemory(id, manifest))
+            PatchedManifest manifest = PatchedManifest.read(ChunkId.ofHex(id), chunks.tier());
+            int unused = MAX_CHUNKS_WITH_PAGES - manifest.extents().count() - manifest.patches().count();
+            return manifest.extents().sizeBytes() == sizeBytes
+                            && (patches || manifest.patches().count() == 0)
+                            && isReusable(manifest.extents(), chunks)
+                            && isReusable(manifest.patches(), chunks)
+                    ? Optional.of(new ParentMemory(id, manifest, patches ? Math.max(0, unused) : 0))
                     : Optional.empty();
         } catch (IOException e) {
             LOG.warn("cannot read the memory of the parent snapshot, so all memory is copied: {}", e.getMessage());
@@ -41,6 +57,7 @@ record ParentMemory(String id, Manifest manifest) {
         for (int i = 0; i < manifest.count(); i++) {
             ChunkId chunk = manifest.id(i);
             if (window(manifest.offset(i)) != window(manifest.end(i) - 1)
+                    || (manifest.offset(i) | manifest.length(i)) % PageRuns.PAGE_BYTES != 0
                     || (ring.owns(chunks.host(), ChunkNode.shardOf(chunk))
                             && !chunks.store().has(chunk))) {
                 return false;
@@ -49,26 +66,54 @@ record ParentMemory(String id, Manifest manifest) {
         return true;
     }
 
-    /** Returns the parent's memory with these windows replaced by their content in {@code changes}. */
-    Manifest patched(BitSet windows, Manifest changes) {
-        Manifest.Builder all = Manifest.builder(manifest.sizeBytes());
+    /**
+     * Returns the parent's memory with changes.
+     *
+     * @param windows the windows whose content is replaced by {@code runs}
+     * @param pages single pages outside those windows
+     */
+    PatchedManifest patched(BitSet windows, Manifest runs, Manifest pages) {
+        Manifest extents = merged(manifest.extents(), windows, runs);
+        Manifest patches = merged(manifest.patches(), windows, pages);
+        Manifest.Builder all = Manifest.builder(extents.sizeBytes());
+        Manifest.Builder applied = Manifest.builder(extents.sizeBytes());
         int next = 0;
-        for (int i = 0; i <= manifest.count(); i++) {
-            long offset = i < manifest.count() ? manifest.offset(i) : Long.MAX_VALUE;
-            for (; next < changes.count() && changes.offset(next) < offset; next++) {
-                all.add(changes.offset(next), changes.length(next), changes.id(next));
-            }
-            if (i < manifest.count() && !windows.get(window(offset))) {
-                all.add(offset, manifest.length(i), manifest.id(i));
+        for (int i = 0; i < extents.count(); i++) {
+            // A page without an extent below it becomes an extent, and an extent whose pages are all replaced is dropped.
+            int first = patches.firstEndingAfter(extents.offset(i));
+            int end = patches.firstEndingAfter(extents.end(i));
+            if ((end - first) * PageRuns.PAGE_BYTES < extents.length(i)) {
+                add(patches, next, first, all);
+                add(extents, i, i + 1, all);
+                add(patches, first, end, applied);
+                next = end;
             }
         }
+        add(patches, next, patches.count(), all);
+        return new PatchedManifest(all.build(), applied.build());
+    }
+
+    /** Returns the new extents, and the old ones that neither start at the same offset nor lie in these windows. */
+    private static Manifest merged(Manifest old, BitSet windows, Manifest changes) {
+        Manifest.Builder all = Manifest.builder(old.sizeBytes());
+        int next = 0;
+        for (int i = 0; i < old.count(); i++) {
+            boolean replaced = windows.get(window(old.offset(i)));
+            for (; next < changes.count() && changes.offset(next) <= old.offset(i); next++) {
+                replaced |= changes.offset(next) == old.offset(i);
+                add(changes, next, next + 1, all);
+            }
+            if (!replaced) {
+                add(old, i, i + 1, all);
+            }
+        }
+        add(changes, next, changes.count(), all);
         return all.build();
     }
 
-    /** Reads the {@link BaseExport#WINDOWS} file that a worker wrote. */
-    BitSet readWindows(Path file) throws IOException {
-        try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-            return BitSet.valueOf(in.readNBytes(window(manifest.sizeBytes()) / Byte.SIZE + 1));
+    private static void add(Manifest from, int first, int end, Manifest.Builder into) {
+        for (int i = first; i < end; i++) {
+            into.add(from.offset(i), from.length(i), from.id(i));
         }
     }
 

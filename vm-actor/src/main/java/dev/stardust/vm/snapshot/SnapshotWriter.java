@@ -105,11 +105,10 @@ final class SnapshotWriter {
     Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent)
             throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(options.level()));
-        Manifest copied =
-                options.disksAlone() ? null : memory(export, host.assigned(vm).mappedMib(), sink);
-        String memory = copied == null
+        ExportedMemory exported = options.disksAlone()
                 ? null
-                : ManifestStore.write(completed(copied, export, parent), sink).hex();
+                : ExportedMemory.store(export.folder(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);
+        String memory = exported == null ? null : exported.manifest().write(sink).hex();
         String state = options.savesState() ? state(export, vm, sink) : null;
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.disks().size(); i++) {
@@ -129,7 +128,7 @@ final class SnapshotWriter {
                 ? null
                 : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), export.links(), sink);
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
-        return new Snapshot(now, sink.storedBytes(), export.pausedUs(), copied == null ? null : copied.dataBytes());
+        return new Snapshot(now, sink.storedBytes(), export.pausedUs(), exported == null ? null : exported.copiedBytes());
     }
 
     /**
@@ -150,30 +149,6 @@ final class SnapshotWriter {
         ChunkId id = Blake3.hash(state);
         sink.put(id, direct(state));
         return id.hex();
-    }
-
-    /** Adds the parent's chunks to an incremental copy. */
-    private static Manifest completed(Manifest copied, Export export, Optional<ParentMemory> parent)
-            throws IOException {
-        Path windows = export.folder().resolve(BaseExport.WINDOWS);
-        if (Files.notExists(windows)) {
-            return copied;
-        }
-        ParentMemory before =
-                parent.orElseThrow(() -> new IOException("the worker exported only part of the memory. Try again"));
-        return before.patched(before.readWindows(windows), copied);
-    }
-
-    private static Manifest memory(Export export, int mappedMib, ChunkSink sink) throws IOException {
-        long length = (long) mappedMib << 20;
-        int fd = Libc.open(export.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
-        try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
-            DirtyBitmap data = DirtyBitmap.forBytes(length);
-            TouchedPages.ofFile(fd, length, data);
-            return PageRuns.storeSparse(mapped.address(), length, data::nextSet, sink, THREADS);
-        } finally {
-            Libc.C.close(fd);
-        }
     }
 
     private ChunkId disk(ResolvedSpec vm, int index, Export export, Keeping options, ChunkSink sink)

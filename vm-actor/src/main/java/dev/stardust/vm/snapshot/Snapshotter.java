@@ -139,7 +139,7 @@ public final class Snapshotter {
                 ? CompletableFuture.completedFuture(Optional.empty())
                 : CompletableFuture.supplyAsync(
                         () -> ParentMemory.load(
-                                options.parent(), (long) host.assigned(vm).mappedMib() << 20, chunks),
+                                options.parent(), (long) host.assigned(vm).mappedMib() << 20, options.patches() != null, chunks),
                         blocking);
     }
 
@@ -148,7 +148,10 @@ public final class Snapshotter {
         if (id != null) {
             arguments.put(BaseExport.ID, id);
         }
-        parent.ifPresent(memory -> arguments.put(BaseExport.PARENT, memory.id()));
+        parent.ifPresent(memory -> {
+            arguments.put(BaseExport.PARENT, memory.id());
+            arguments.put(BaseExport.MAX_PAGES, Long.toString(memory.maxPages()));
+        });
         return arguments;
     }
 

@@ -14,6 +14,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * @param parent the manifest of the memory to save only the changes from, or empty to copy all memory. Unless it is
  *     null, the VM's changes are tracked for its next snapshot
  * @param withoutVolumes true to leave out the volumes of a stopped VM, which other VMs may be using; otherwise null
+ * @param patches true if the changes from {@code parent} may be stored as single pages, otherwise null
  */
 public record Keeping(
         boolean quiesce,
@@ -23,12 +24,18 @@ public record Keeping(
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean reports,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutDisks,
         @JsonInclude(JsonInclude.Include.NON_NULL) String parent,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes,
+ @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
     /** The highest zstd level. Higher levels need too much memory. */
     public static final int HIGHEST_LEVEL = 19;
+
+    /** Creates options that store changes as whole windows. */
+    public Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices, Boolean reports, Boolean withoutDisks, String parent, Boolean withoutVolumes) {
+        this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, null);
+    }
 
     /** Creates options that include the volumes. */
     public Keeping(
@@ -86,6 +93,6 @@ public record Keeping(
                     "the CPU state can be saved only together with the memory and the devices: include both, or omit includeCpuState");
         }
         Boolean withReports = (withDevices && !resumable) ? true : null;
-        return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent, withoutVolumes);
+        return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent, withoutVolumes, patches);
     }
 }

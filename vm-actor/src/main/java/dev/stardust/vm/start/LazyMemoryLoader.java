@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.arrival.MemoryArrival;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -87,8 +88,8 @@ public final class LazyMemoryLoader implements AutoCloseable {
      * @throws TooManyReadersException if too many VMs are already loading this memory lazily
      */
     boolean begin(ChunkId root, Path whole, Path vm, boolean alone) throws IOException {
-        Manifest manifest = ManifestStore.read(root, chunks);
-        if (manifest.dataBytes() < leastBytes / (alone ? ALONE_DIVISOR : 1) || !ArrivingRam.isPossible()) {
+        PatchedManifest manifest = PatchedManifest.read(root, chunks);
+        if (manifest.extents().dataBytes() < leastBytes / (alone ? ALONE_DIVISOR : 1) || !ArrivingRam.isPossible()) {
             return false;
         }
         for (ChunkId id : ArrivingFile.firstChunks(manifest)) {
@@ -122,7 +123,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
     void resume(ChunkId root, Path whole, Path vm) throws IOException {
         if (Files.exists(ArrivingFile.wanted(vm))) {
             MemoryArrival arrival = inProgress(whole);
-            (arrival == null ? start(root, whole, ManifestStore.read(root, chunks)) : arrival).add(vm);
+            (arrival == null ? start(root, whole, PatchedManifest.read(root, chunks)) : arrival).add(vm);
         }
     }
 
@@ -131,7 +132,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
         return arrivals.get(whole);
     }
 
-    private MemoryArrival start(ChunkId root, Path whole, Manifest manifest) throws IOException {
+    private MemoryArrival start(ChunkId root, Path whole, PatchedManifest manifest) throws IOException {
         MemoryArrival arrival =
                 new MemoryArrival(arriving(whole), whole, manifest, chunks, new MemoryArrival.Listener() {
                     @Override

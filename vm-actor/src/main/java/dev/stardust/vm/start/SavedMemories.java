@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -69,7 +70,7 @@ public final class SavedMemories {
         synchronized (fetching) {
             if (!markUsed(file)) {
                 Files.createDirectories(folder);
-                ManifestFiles.copy(chunks, ChunkId.ofHex(saved.memory()), file);
+                ManifestFiles.copy(chunks, PatchedManifest.read(ChunkId.ofHex(saved.memory()), chunks), file);
             }
         }
         return file.toString();

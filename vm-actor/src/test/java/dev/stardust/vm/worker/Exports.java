@@ -65,13 +65,15 @@ final class Exports {
         byte[] all = parent.clone();
         BitSet.valueOf(Files.readAllBytes(folder.resolve(BaseExport.WINDOWS))).stream()
                 .forEach(window -> System.arraycopy(exported, window << 16, all, window << 16, 1 << 16));
+        BitSet.valueOf(Files.readAllBytes(folder.resolve(BaseExport.PAGES))).stream()
+                .forEach(page -> System.arraycopy(exported, page << 12, all, page << 12, 1 << 12));
         return all;
     }
 
     private static void ask(RemoteMachine machine, String op, Path folder) {
         machine.request(
                         op,
-                        Map.of("folder", folder.toString(), BaseExport.ID, "id", BaseExport.PARENT, "parent"),
+                        Map.of("folder", folder.toString(), BaseExport.ID, "id", BaseExport.PARENT, "parent", BaseExport.MAX_PAGES, "1000000"),
                         LIMIT)
                 .toCompletableFuture()
                 .join();

@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import java.util.BitSet;
+import org.junit.jupiter.params.provider.CsvSource;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -47,6 +49,7 @@ class IncrementalExportTest {
     private GuestMemory memory;
     private HostedMachine vm;
     private boolean logging;
+    private int maxPages = BYTES / PAGE;
 
     private void start(boolean clone) throws IOException {
         Path base = null;
@@ -108,7 +111,7 @@ class IncrementalExportTest {
                 .objectNode()
                 .put("folder", folder.toString())
                 .put(BaseExport.ID, id)
-                .put(BaseExport.PARENT, parent);
+                .put(BaseExport.PARENT, parent).put(BaseExport.MAX_PAGES, maxPages);
         ops.get(op).handle(args, vm, null).toCompletableFuture().join();
     }
 
@@ -181,6 +184,26 @@ class IncrementalExportTest {
         DirtyBitmap allocated = DirtyBitmap.forBytes(BYTES);
         memory.addTouched(allocated);
         assertEquals(3, allocated.cardinality());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"512, '{1}', '{0, 40, 41, 42, 43, 44, 45, 46, 47}'", "1, '{1, 2}', '{0}'", "0, '{0, 1, 2}', '{}'"})
+    void windowIsExportedWholeIfMostOfItChangedOrNoSinglePagesAreLeft(int allowed, String windows, String pages) throws IOException {
+        maxPages = allowed;
+        start(false);
+        IntStream.range(0, 48).forEach(this::write);
+        snapshot("0", null, () -> {});
+
+        write(0);
+        IntStream.range(16, 24).forEach(this::write);
+        IntStream.range(40, 48).forEach(this::write);
+        snapshot("1", "0", () -> write(24));
+
+        assertEquals(List.of(windows, pages), List.of(bits(BaseExport.WINDOWS), bits(BaseExport.PAGES)));
+    }
+
+    private String bits(String file) throws IOException {
+        return BitSet.valueOf(Files.readAllBytes(folder.resolve(file))).toString();
     }
 
     @Test

@@ -21,11 +21,11 @@ final class MemoryRounds implements AutoCloseable {
     private final LocalMachine machine;
     private final WriteHistory history;
     private final MemoryCopy file;
-    private final Path windowsFile;
+    private final Path directory;
     private final DirtyBitmap pages;
 
-    /** The windows that the file holds, or null if it holds all RAM. See {@link BaseExport#WINDOWS}. */
-    private BitSet windows;
+    /** The part of RAM that the file holds, or null if it holds all RAM. */
+    private ChangedMemory changes;
 
     private String exportId;
     private boolean logs;
@@ -39,15 +39,15 @@ final class MemoryRounds implements AutoCloseable {
     MemoryRounds(HostedMachine vm, WriteHistory history, Path target) throws IOException {
         this.machine = vm.machineAs(LocalMachine.class);
         this.history = history;
-        windowsFile = target.resolveSibling(BaseExport.WINDOWS);
-        Files.deleteIfExists(windowsFile);
+        directory = target.getParent();
+        Files.deleteIfExists(directory.resolve(BaseExport.WINDOWS));
         pages = DirtyBitmap.forBytes(machine.memory().sizeBytes());
         file = new MemoryCopy(target, machine.memory());
     }
 
     /** Pre-copies all RAM. */
     void preCopy() throws IOException {
-        preCopy(null, null);
+        preCopy(null, null, 0);
     }
 
     /**
@@ -55,22 +55,23 @@ final class MemoryRounds implements AutoCloseable {
      *
      * @param id see {@link BaseExport#ID}; may be null
      * @param parent see {@link BaseExport#PARENT}; may be null
+     * @param maxPages see {@link BaseExport#MAX_PAGES}
      */
-    void preCopy(String id, String parent) throws IOException {
+    void preCopy(String id, String parent, long maxPages) throws IOException {
         exportId = id;
         history.update();
         logs = true;
         Optional<DirtyBitmap> changed = Optional.ofNullable(parent).flatMap(history::changedSince);
         if (changed.isPresent()) {
-            windows = new BitSet();
-            addWindows(changed.get());
+            changes = new ChangedMemory(maxPages);
+            changes.add(changed.get(), history.populated(), pages);
         } else {
             history.populated().orInto(pages);
         }
         copy();
         // A second pass faults in the file mapping, which would otherwise happen during the pause.
         collect();
-        if (windows == null) {
+        if (changes == null) {
             machine.memory().addTouched(pages);
         } else {
             file.addWritten(pages);
@@ -86,27 +87,8 @@ final class MemoryRounds implements AutoCloseable {
 
     private void collect() {
         history.collect(pages);
-        if (windows != null) {
-            addWindows(pages);
-        }
-    }
-
-    /** A chunk is replaced as a whole, so the file needs the neighbors of a changed page too. */
-    private void addWindows(DirtyBitmap changed) {
-        long page = changed.nextSet(0);
-        while (page >= 0) {
-            int window = (int) (page / PageRuns.WINDOW_PAGES);
-            long first = (long) window * PageRuns.WINDOW_PAGES;
-            long end = first + PageRuns.WINDOW_PAGES;
-            if (!windows.get(window)) {
-                windows.set(window);
-                for (long neighbor = first; neighbor < end; neighbor++) {
-                    if (history.populated().get(neighbor)) {
-                        pages.set(neighbor);
-                    }
-                }
-            }
-            page = changed.nextSet(end);
+        if (changes != null) {
+            changes.add(pages, history.populated(), pages);
         }
     }
 
@@ -131,10 +113,10 @@ final class MemoryRounds implements AutoCloseable {
         return finished;
     }
 
-    /** Records which windows an incremental copy holds. Call it after the last round. */
-    void writeWindows() throws IOException {
-        if (windows != null) {
-            Files.write(windowsFile, windows.toByteArray());
+    /** Records which part of RAM an incremental copy holds. Call it after the last round. */
+    void writeChanges() throws IOException {
+        if (changes != null) {
+            changes.write(directory);
         }
     }
 

@@ -106,7 +106,8 @@ final class VmExport {
         rounds = begin(args);
         rounds.preCopy(
                 args.path(BaseExport.ID).textValue(),
-                args.path(BaseExport.PARENT).textValue());
+                args.path(BaseExport.PARENT).textValue(),
+ args.path(BaseExport.MAX_PAGES).asLong());
         return NO_LAYERS;
     }
 
@@ -221,7 +222,7 @@ final class VmExport {
     private static void finish(MemoryRounds last) throws IOException {
         if (last != null) {
             last.copy();
-            last.writeWindows();
+            last.writeChanges();
         }
     }
 
