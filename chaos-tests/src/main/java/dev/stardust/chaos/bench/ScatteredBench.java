@@ -1,15 +1,15 @@
 package dev.stardust.chaos.bench;
 
-import java.util.Locale;
-import java.util.Map;
-import dev.stardust.chunk.manifest.PageRuns;
-import dev.stardust.chaos.soak.Version;
 import dev.stardust.chaos.bench.vmm.BenchPrograms;
 import dev.stardust.chaos.report.ReportTable;
-import java.nio.file.Path;
-import java.util.function.Consumer;
+import dev.stardust.chaos.soak.Version;
+import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Consumer;
 
 /** Measures the snapshots of a Linux guest that rewrites 5% of its pages at random, with incompressible data. */
 record ScatteredBench(LocalCluster cluster, Consumer<String> type, Path directory) {
@@ -22,18 +22,25 @@ record ScatteredBench(LocalCluster cluster, Consumer<String> type, Path director
 
     /** Needs the image {@code busybox}. */
     String measure(int rounds) {
-        type.accept("run -d --name %s --memory 1GiB --tmpfs /m:size=%dm busybox sleep 1000000".formatted(VM, FILLED_MIB + 1));
+        type.accept("run -d --name %s --memory 1GiB --tmpfs /m:size=%dm busybox sleep 1000000"
+                .formatted(VM, FILLED_MIB + 1));
         type.accept("cp " + BenchPrograms.program("noise", directory, "-static") + " " + VM + ":/bin/");
         type.accept("exec " + VM + " noise write /m/f " + FILLED_MIB);
         ReportTable table = new ReportTable(
-                "Linux, " + FILLED_MIB + " MiB in use, " + PERCENT + "% rewritten", "changed MB", "stored MB", "stored / changed", "ms", "restore ms");
+                "Linux, " + FILLED_MIB + " MiB in use, " + PERCENT + "% rewritten",
+                "changed MB",
+                "stored MB",
+                "stored / changed",
+                "ms",
+                "restore ms");
         snapshot("first", FULL, (long) FILLED_MIB << 20, table);
         for (int round = 1; round <= rounds; round++) {
             snapshot(INCREMENTAL + "-" + round, INCREMENTAL, scatter(round), table);
         }
         snapshot(FULL, FULL, scatter(rounds + 1), table);
         type.accept("rm --force " + VM);
-        return table + "\nGoal: an incremental snapshot stores at most twice the changed pages. The stored bytes include the device state and the kernel's own writes.";
+        return table
+                + "\nGoal: an incremental snapshot stores at most twice the changed pages. The stored bytes include the device state and the kernel's own writes.";
     }
 
     /** Returns the changed bytes. */
@@ -45,9 +52,15 @@ record ScatteredBench(LocalCluster cluster, Consumer<String> type, Path director
 
     private void snapshot(String name, String kind, long changedBytes, ReportTable table) {
         Timings took = new Timings();
-        double saveMs = took.time("save", () -> SnapshotBench.job(cluster, "/vms/" + VM + "/snapshots", Map.of("name", name, "type", kind)));
-        long stored = cluster.client(cluster.members().get(0)).get("/snapshots/" + name).required("ownBytes").asLong();
-        double restoreMs = took.time("restore", () -> List.of("run --name copy --from " + name, "exec copy true").forEach(type));
+        double saveMs = took.time(
+                "save",
+                () -> SnapshotBench.job(cluster, "/vms/" + VM + "/snapshots", Map.of("name", name, "type", kind)));
+        long stored = cluster.client(cluster.members().get(0))
+                .get("/snapshots/" + name)
+                .required("ownBytes")
+                .asLong();
+        double restoreMs = took.time("restore", () -> List.of("run --name copy --from " + name, "exec copy true")
+                .forEach(type));
         type.accept("rm --force copy");
         table.row(
                 name,

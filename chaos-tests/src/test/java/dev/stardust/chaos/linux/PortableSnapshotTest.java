@@ -1,7 +1,5 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chunk.manifest.PageRuns;
-import dev.stardust.chaos.bench.vmm.BenchPrograms;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -9,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.bench.vmm.BenchPrograms;
+import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -462,27 +462,44 @@ class PortableSnapshotTest {
     @Test
     void scatteredWritesCostAtMostTwiceTheirPages(@TempDir Path directory) throws Exception {
         Cli cli = pair.cli();
-        pair.run("-d", "--memory", "256MiB", "--name", "spread", "--host", pair.first().name(), "--tmpfs", "/m:size=160m", "busybox", "sleep", "1000").ok();
-        cli.run("cp", BenchPrograms.program("noise", directory, "-static").toString(), "spread:/bin/").ok();
+        pair.run(
+                        "-d",
+                        "--memory",
+                        "256MiB",
+                        "--name",
+                        "spread",
+                        "--host",
+                        pair.first().name(),
+                        "--tmpfs",
+                        "/m:size=160m",
+                        "busybox",
+                        "sleep",
+                        "1000")
+                .ok();
+        cli.run("cp", BenchPrograms.program("noise", directory, "-static").toString(), "spread:/bin/")
+                .ok();
         pair.shell("spread", "noise write /m/f 128; sync");
         cli.run("snapshot", "create", "spread").ok();
         // After a restore, the changes are known on every host kernel.
         cli.run("snapshot", "restore", "--forget", "spread", "spread-1").ok();
-        long changed = PageRuns.PAGE_BYTES * Long.parseLong(pair.shell("spread", "noise scatter /m/f 128 5 1").strip());
+        long changed = PageRuns.PAGE_BYTES
+                * Long.parseLong(
+                        pair.shell("spread", "noise scatter /m/f 128 5 1").strip());
 
         cli.run("snapshot", "create", "spread").ok();
 
         JsonNode saved = snapshot("spread-2");
         assertTrue(saved.path("ownBytes").asLong() > changed, changed + " bytes changed: " + saved);
         assertTrue(saved.path("ownBytes").asLong() < 2 * changed, changed + " bytes changed: " + saved);
-        String sum = pair.shell("spread", "cksum /m/f");
+        String sum = pair.shell("spread", "md5sum /m/f");
         cli.run("snapshot", "rm", "spread-1").ok();
-        cli.run("clone", "spread-2", "--name", "far", "--host", pair.second().name()).ok();
-        assertEquals(sum, pair.shell("far", "cksum /m/f"));
+        cli.run("clone", "spread-2", "--name", "far", "--host", pair.second().name())
+                .ok();
+        assertEquals(sum, pair.shell("far", "md5sum /m/f"));
         String bundle = directory.resolve("spread.smolmachine").toString();
         cli.run("pack", "spread-2", "-o", bundle).ok();
         cli.run("run", bundle, "--name", "packed").ok();
-        assertEquals(sum, pair.shell("packed", "cksum /m/f"));
+        assertEquals(sum, pair.shell("packed", "md5sum /m/f"));
     }
 
     @Test

@@ -1,10 +1,10 @@
 package dev.stardust.chunk.arrival;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
@@ -81,7 +81,8 @@ public final class ArrivingFile implements AutoCloseable {
         createMarks(file, parts, PatchedManifest.of(manifest), chunks);
     }
 
-    private static void createMarks(Path file, List<Part> parts, PatchedManifest content, ChunkReader chunks) throws IOException {
+    private static void createMarks(Path file, List<Part> parts, PatchedManifest content, ChunkReader chunks)
+            throws IOException {
         int shift = shift(content.extents());
         PieceMarks.create(here(file), shift, piece -> extents(content.extents(), shift, piece)
                 .findAny()
@@ -98,7 +99,10 @@ public final class ArrivingFile implements AutoCloseable {
 
     /** Returns the chunks that {@link #create} reads. Internal: not part of the supported API. */
     public static List<ChunkId> firstChunks(PatchedManifest content) {
-        return extents(content.extents(), shift(content.extents()), 0).boxed().flatMap(content::chunks).toList();
+        return extents(content.extents(), shift(content.extents()), 0)
+                .boxed()
+                .flatMap(content::chunks)
+                .toList();
     }
 
     /** Deletes the memory file and its marker file. */

@@ -1,9 +1,9 @@
 package dev.stardust.chunk.arrival;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
@@ -107,7 +107,13 @@ public final class MemoryArrival implements AutoCloseable {
         this(name, parts, PatchedManifest.of(manifest), source, quiet, listener);
     }
 
-    private MemoryArrival(Path name, List<ArrivingFile.Part> parts, PatchedManifest content, ChunkTier source, Duration quiet, Listener listener)
+    private MemoryArrival(
+            Path name,
+            List<ArrivingFile.Part> parts,
+            PatchedManifest content,
+            ChunkTier source,
+            Duration quiet,
+            Listener listener)
             throws IOException {
         file = new ArrivingFile(name, parts, content);
         this.name = name;

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.manifest;
 
-import java.util.BitSet;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -11,6 +10,7 @@ import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 
@@ -101,7 +101,9 @@ public final class PageRuns {
         try (ChunkPipeline pipeline = new ChunkPipeline(sink, threads)) {
             ChunkPipeline.Batch batch = pipeline.take();
             int filled = 0;
-            for (int page = pages.nextSetBit(0); page >= 0 && page < length / PAGE_BYTES; page = pages.nextSetBit(page + 1)) {
+            for (int page = pages.nextSetBit(0);
+                    page >= 0 && page < length / PAGE_BYTES;
+                    page = pages.nextSetBit(page + 1)) {
                 if (filled == ChunkPipeline.BATCH_BYTES) {
                     pipeline.submit(batch);
                     batch = pipeline.take();

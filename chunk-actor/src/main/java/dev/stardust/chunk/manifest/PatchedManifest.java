@@ -1,24 +1,24 @@
 package dev.stardust.chunk.manifest;
 
-import java.util.Objects;
-import java.util.Arrays;
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.UnsupportedVersionException;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import dev.stardust.chunk.store.ChunkTier;
-import dev.stardust.chunk.store.ChunkReader;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import dev.stardust.chunk.store.ChunkSink;
-import java.io.IOException;
-import dev.stardust.chunk.store.ChunkSource;
-import dev.stardust.chunk.chunk.ChunkId;
-import java.lang.ref.Reference;
 
 /**
  * Saved memory: a manifest, and patches that replace single pages of its chunks. An incremental snapshot uses patches
@@ -53,7 +53,8 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
 
     /** Returns a manifest without patches. */
     public static PatchedManifest of(Manifest extents) {
-        return new PatchedManifest(extents, Manifest.builder(extents.sizeBytes()).build());
+        return new PatchedManifest(
+                extents, Manifest.builder(extents.sizeBytes()).build());
     }
 
     /** Reads and validates saved memory, with or without patches. */
@@ -112,12 +113,14 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
 
     /** A manifest beyond the readers' limit could not be restored, and would block garbage collection. */
     private static ChunkId writeReadable(Manifest manifest, ChunkSink sink) throws IOException {
-        long holes = 1 + IntStream.range(0, manifest.count())
-                .filter(i -> manifest.offset(i) > (i == 0 ? 0 : manifest.end(i - 1)))
-                .count();
+        long holes = 1
+                + IntStream.range(0, manifest.count())
+                        .filter(i -> manifest.offset(i) > (i == 0 ? 0 : manifest.end(i - 1)))
+                        .count();
         if (manifest.count() + holes > ManifestStore.MAX_EXTENTS) {
-            throw new IOException("the memory consists of more than " + ManifestStore.MAX_EXTENTS
-                    + " chunks and holes. Try 'snapshot create --type full', or save only the disks with '--type disk'");
+            throw new IOException(
+                    "the memory consists of more than " + ManifestStore.MAX_EXTENTS
+                            + " chunks and holes. Try 'snapshot create --type full', or save only the disks with '--type disk'");
         }
         return ManifestStore.write(manifest, sink);
     }

@@ -1,7 +1,5 @@
 package dev.stardust.chunk.arrival;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
-import java.util.List;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -11,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
@@ -23,6 +22,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
@@ -174,7 +174,8 @@ class MemoryArrivalTest {
     void unusedHeadroomDoesNotEnlargePieces() throws Exception {
         Manifest large = manifest.sized(8L << 30);
         ArrivingFile.create(file, large, store);
-        try (ArrivingFile opened = new ArrivingFile(file, List.of(new ArrivingFile.Part(0, file, null)), PatchedManifest.of(large))) {
+        try (ArrivingFile opened =
+                new ArrivingFile(file, List.of(new ArrivingFile.Part(0, file, null)), PatchedManifest.of(large))) {
             assertEquals(PIECE, opened.pieceBytes());
             assertEquals(PIECES / 2, opened.lacking().cardinality());
         }

@@ -1,22 +1,23 @@
 package dev.stardust.chunk.manifest;
 
-import dev.stardust.chunk.store.UnsupportedVersionException;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import java.nio.ByteBuffer;
-import dev.stardust.chunk.chunk.Blake3;
-import java.util.HexFormat;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
-import dev.stardust.chunk.store.ChunkStore;
-import java.nio.file.Path;
-import dev.stardust.chunk.chunk.ChunkId;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.UnsupportedVersionException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.HexFormat;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class PatchedManifestTest {
     private static final int PAGE = PageRuns.PAGE_BYTES;
@@ -24,7 +25,8 @@ class PatchedManifestTest {
     private static final ChunkId RUN = new ChunkId(1, 0, 0, 0);
     private static final ChunkId PATCH = new ChunkId(2, 0, 0, 0);
     private static final String TRAILER = "534450415443484d01000000";
-    private static final Manifest EXTENTS = Manifest.builder(SIZE).add(PAGE, 2 * PAGE, RUN).build();
+    private static final Manifest EXTENTS =
+            Manifest.builder(SIZE).add(PAGE, 2 * PAGE, RUN).build();
 
     @TempDir
     Path directory;
@@ -56,7 +58,8 @@ class PatchedManifestTest {
 
     @Test
     void version1KeepsItsLayout() throws IOException {
-        PatchedManifest memory = new PatchedManifest(EXTENTS, Manifest.builder(SIZE).add(2 * PAGE, PAGE, PATCH).build());
+        PatchedManifest memory = new PatchedManifest(
+                EXTENTS, Manifest.builder(SIZE).add(2 * PAGE, PAGE, PATCH).build());
         ChunkId golden = stored(2 * PAGE, PAGE, TRAILER);
 
         assertEquals(golden, memory.write(store));

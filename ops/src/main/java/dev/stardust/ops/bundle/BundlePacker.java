@@ -1,9 +1,8 @@
 package dev.stardust.ops.bundle;
 
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.PatchedManifest;
-import java.io.IOException;
-import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -27,6 +26,7 @@ import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
+import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.snapshot;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles.Stamp;
@@ -8,6 +7,7 @@ import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
@@ -118,7 +118,9 @@ public record SnapshotDiff(Settings settings, Supplier<Member> node, JobTracker 
     }
 
     private static PatchedManifest read(String name, ChunkId root, ChunkTier ring) throws IOException {
-        return name.equals(MEMORY) ? PatchedManifest.read(root, ring) : PatchedManifest.of(ManifestStore.read(root, ring));
+        return name.equals(MEMORY)
+                ? PatchedManifest.read(root, ring)
+                : PatchedManifest.of(ManifestStore.read(root, ring));
     }
 
     private Map<String, Stamp> files(ChunkId root, ChunkTier ring, Set<String> notes) throws IOException {

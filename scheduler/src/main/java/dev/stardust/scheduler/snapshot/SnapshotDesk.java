@@ -160,8 +160,8 @@ public final class SnapshotDesk {
                 null,
                 label.part() == null ? null : true,
                 how.disksAlone() ? null : parent,
- null,
- picture.allHaveLevel(HostEntry.PATCH_LEVEL) ? true : null);
+                null,
+                picture.allHaveLevel(HostEntry.PATCH_LEVEL) ? true : null);
     }
 
     /** Returns null unless the reports are wanted and the VM is running. */

@@ -1,18 +1,13 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.PageRuns;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.ring.HashRing;
-import dev.stardust.vm.disk.BaseExport;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
-import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.Optional;
 import org.slf4j.Logger;
@@ -38,7 +33,9 @@ record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
     static Optional<ParentMemory> load(String id, long sizeBytes, boolean patches, ChunkNode chunks) {
         try {
             PatchedManifest manifest = PatchedManifest.read(ChunkId.ofHex(id), chunks.tier());
-            int unused = MAX_CHUNKS_WITH_PAGES - manifest.extents().count() - manifest.patches().count();
+            int unused = MAX_CHUNKS_WITH_PAGES
+                    - manifest.extents().count()
+                    - manifest.patches().count();
             return manifest.extents().sizeBytes() == sizeBytes
                             && (patches || manifest.patches().count() == 0)
                             && isReusable(manifest.extents(), chunks)
@@ -79,7 +76,8 @@ record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
         Manifest.Builder applied = Manifest.builder(extents.sizeBytes());
         int next = 0;
         for (int i = 0; i < extents.count(); i++) {
-            // A page without an extent below it becomes an extent, and an extent whose pages are all replaced is dropped.
+            // A page without an extent below it becomes an extent, and an extent whose pages are all replaced is
+            // dropped.
             int first = patches.firstEndingAfter(extents.offset(i));
             int end = patches.firstEndingAfter(extents.end(i));
             if ((end - first) * PageRuns.PAGE_BYTES < extents.length(i)) {

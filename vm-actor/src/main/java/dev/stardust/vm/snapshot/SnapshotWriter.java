@@ -6,7 +6,6 @@ import dev.stardust.chunk.manifest.DiskData;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -16,13 +15,7 @@ import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.MappedMemory;
-import dev.stardust.hypervisor.libc.OpenFlags;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.StoredSave;
@@ -108,7 +101,8 @@ final class SnapshotWriter {
         ExportedMemory exported = options.disksAlone()
                 ? null
                 : ExportedMemory.store(export.folder(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);
-        String memory = exported == null ? null : exported.manifest().write(sink).hex();
+        String memory =
+                exported == null ? null : exported.manifest().write(sink).hex();
         String state = options.savesState() ? state(export, vm, sink) : null;
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.disks().size(); i++) {
@@ -128,7 +122,8 @@ final class SnapshotWriter {
                 ? null
                 : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), export.links(), sink);
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
-        return new Snapshot(now, sink.storedBytes(), export.pausedUs(), exported == null ? null : exported.copiedBytes());
+        return new Snapshot(
+                now, sink.storedBytes(), export.pausedUs(), exported == null ? null : exported.copiedBytes());
     }
 
     /**

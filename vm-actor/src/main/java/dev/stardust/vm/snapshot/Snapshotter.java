@@ -139,7 +139,10 @@ public final class Snapshotter {
                 ? CompletableFuture.completedFuture(Optional.empty())
                 : CompletableFuture.supplyAsync(
                         () -> ParentMemory.load(
-                                options.parent(), (long) host.assigned(vm).mappedMib() << 20, options.patches() != null, chunks),
+                                options.parent(),
+                                (long) host.assigned(vm).mappedMib() << 20,
+                                options.patches() != null,
+                                chunks),
                         blocking);
     }
 

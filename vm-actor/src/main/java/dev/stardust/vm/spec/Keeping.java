@@ -25,7 +25,7 @@ public record Keeping(
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutDisks,
         @JsonInclude(JsonInclude.Include.NON_NULL) String parent,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes,
- @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
@@ -33,7 +33,15 @@ public record Keeping(
     public static final int HIGHEST_LEVEL = 19;
 
     /** Creates options that store changes as whole windows. */
-    public Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices, Boolean reports, Boolean withoutDisks, String parent, Boolean withoutVolumes) {
+    public Keeping(
+            boolean quiesce,
+            boolean disksAlone,
+            int level,
+            Boolean devices,
+            Boolean reports,
+            Boolean withoutDisks,
+            String parent,
+            Boolean withoutVolumes) {
         this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, null);
     }
 
@@ -93,6 +101,7 @@ public record Keeping(
                     "the CPU state can be saved only together with the memory and the devices: include both, or omit includeCpuState");
         }
         Boolean withReports = (withDevices && !resumable) ? true : null;
-        return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent, withoutVolumes, patches);
+        return new Keeping(
+                quiesce, !resumable, level, devices, withReports, withoutDisks, parent, withoutVolumes, patches);
     }
 }

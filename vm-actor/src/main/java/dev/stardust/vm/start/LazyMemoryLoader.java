@@ -1,11 +1,9 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.arrival.MemoryArrival;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.vm.worker.ArrivingRam;
 import dev.stardust.vm.worker.Workers;

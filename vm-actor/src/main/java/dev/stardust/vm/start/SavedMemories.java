@@ -1,10 +1,10 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;

@@ -1,29 +1,30 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.chunk.arrival.MemoryArrival;
-import dev.stardust.chunk.arrival.ArrivingFile;
-import dev.stardust.chunk.manifest.ManifestFiles;
-import java.util.Optional;
-import dev.stardust.vm.disk.BaseExport;
-import java.nio.file.Files;
-import java.util.stream.IntStream;
-import dev.stardust.chunk.manifest.PageRuns;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.io.TempDir;
-import dev.stardust.chunk.manifest.PatchedManifest;
-import java.util.BitSet;
-import dev.stardust.chunk.chunk.ChunkId;
-import java.io.IOException;
-import dev.stardust.chunk.store.ChunkStore;
-import java.util.Random;
-import java.nio.file.Path;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.chunk.arrival.MemoryArrival;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.manifest.PageRuns;
+import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.vm.disk.BaseExport;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Stores chains of incremental exports, and restores each in every way. */
 class ExportedMemoryTest {
@@ -60,7 +61,9 @@ class ExportedMemoryTest {
     private ChunkId full() throws IOException {
         IntStream.range(0, PAGES).forEach(this::write);
         Files.write(directory.resolve(BaseExport.MEMORY), ram);
-        return ExportedMemory.store(directory, ram.length, Optional.empty(), store).manifest().write(store);
+        return ExportedMemory.store(directory, ram.length, Optional.empty(), store)
+                .manifest()
+                .write(store);
     }
 
     /** Changes these windows and pages, and exports only them. {@code pages} is null for an older worker. */
@@ -118,7 +121,9 @@ class ExportedMemoryTest {
         int mostPatches = 0;
         for (int round = 0; round < 40; round++) {
             BitSet pages = round % 10 == 9 ? null : some(random.nextInt(40), PAGES);
-            root = increment(root, some(random.nextInt(2), PAGES / WINDOW), pages, PAGES).manifest().write(store);
+            root = increment(root, some(random.nextInt(2), PAGES / WINDOW), pages, PAGES)
+                    .manifest()
+                    .write(store);
 
             PatchedManifest memory = PatchedManifest.read(root, store);
             assertArrayEquals(ram, restored(memory), "round " + round);
@@ -148,7 +153,9 @@ class ExportedMemoryTest {
 
         PatchedManifest memory = increment(parent, new BitSet(), pages, PAGES).manifest();
 
-        assertEquals(List.of(PAGES, 0), List.of(memory.extents().count(), memory.patches().count()));
+        assertEquals(
+                List.of(PAGES, 0),
+                List.of(memory.extents().count(), memory.patches().count()));
     }
 
     @Test

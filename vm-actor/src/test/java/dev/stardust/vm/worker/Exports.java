@@ -73,7 +73,15 @@ final class Exports {
     private static void ask(RemoteMachine machine, String op, Path folder) {
         machine.request(
                         op,
-                        Map.of("folder", folder.toString(), BaseExport.ID, "id", BaseExport.PARENT, "parent", BaseExport.MAX_PAGES, "1000000"),
+                        Map.of(
+                                "folder",
+                                folder.toString(),
+                                BaseExport.ID,
+                                "id",
+                                BaseExport.PARENT,
+                                "parent",
+                                BaseExport.MAX_PAGES,
+                                "1000000"),
                         LIMIT)
                 .toCompletableFuture()
                 .join();

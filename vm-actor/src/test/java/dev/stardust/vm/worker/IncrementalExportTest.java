@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker;
 
-import java.util.BitSet;
-import org.junit.jupiter.params.provider.CsvSource;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -21,6 +19,7 @@ import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +31,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Exports real guest RAM, of a machine whose guest is the test. */
@@ -111,7 +111,8 @@ class IncrementalExportTest {
                 .objectNode()
                 .put("folder", folder.toString())
                 .put(BaseExport.ID, id)
-                .put(BaseExport.PARENT, parent).put(BaseExport.MAX_PAGES, maxPages);
+                .put(BaseExport.PARENT, parent)
+                .put(BaseExport.MAX_PAGES, maxPages);
         ops.get(op).handle(args, vm, null).toCompletableFuture().join();
     }
 
@@ -188,7 +189,8 @@ class IncrementalExportTest {
 
     @ParameterizedTest
     @CsvSource({"512, '{1}', '{0, 40, 41, 42, 43, 44, 45, 46, 47}'", "1, '{1, 2}', '{0}'", "0, '{0, 1, 2}', '{}'"})
-    void windowIsExportedWholeIfMostOfItChangedOrNoSinglePagesAreLeft(int allowed, String windows, String pages) throws IOException {
+    void windowIsExportedWholeIfMostOfItChangedOrNoSinglePagesAreLeft(int allowed, String windows, String pages)
+            throws IOException {
         maxPages = allowed;
         start(false);
         IntStream.range(0, 48).forEach(this::write);

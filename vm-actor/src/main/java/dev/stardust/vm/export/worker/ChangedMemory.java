@@ -1,11 +1,11 @@
 package dev.stardust.vm.export.worker;
 
-import dev.stardust.vm.disk.BaseExport;
-import java.nio.file.Files;
 import dev.stardust.chunk.manifest.PageRuns;
-import java.io.IOException;
-import java.nio.file.Path;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.vm.disk.BaseExport;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.BitSet;
 
 /**
@@ -66,7 +66,9 @@ final class ChangedMemory {
     /** Writes {@link BaseExport#WINDOWS} and {@link BaseExport#PAGES}. */
     void write(Path directory) throws IOException {
         BitSet single = new BitSet();
-        pages.stream().filter(page -> !windows.get(page / PageRuns.WINDOW_PAGES)).forEach(single::set);
+        pages.stream()
+                .filter(page -> !windows.get(page / PageRuns.WINDOW_PAGES))
+                .forEach(single::set);
         Files.write(directory.resolve(BaseExport.PAGES), single.toByteArray());
         Files.write(directory.resolve(BaseExport.WINDOWS), windows.toByteArray());
     }

@@ -1,6 +1,5 @@
 package dev.stardust.vm.export.worker;
 
-import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.vm.disk.BaseExport;
@@ -8,7 +7,6 @@ import dev.stardust.vm.worker.HostedMachine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.BitSet;
 import java.util.Optional;
 
 /** Pre-copies guest RAM to a file in rounds, using the same dirty page log as live migration. */

@@ -107,7 +107,7 @@ final class VmExport {
         rounds.preCopy(
                 args.path(BaseExport.ID).textValue(),
                 args.path(BaseExport.PARENT).textValue(),
- args.path(BaseExport.MAX_PAGES).asLong());
+                args.path(BaseExport.MAX_PAGES).asLong());
         return NO_LAYERS;
     }
 
