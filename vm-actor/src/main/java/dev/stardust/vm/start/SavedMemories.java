@@ -4,6 +4,7 @@ import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -69,7 +70,7 @@ public final class SavedMemories {
         synchronized (fetching) {
             if (!markUsed(file)) {
                 Files.createDirectories(folder);
-                ManifestFiles.copy(chunks, ChunkId.ofHex(saved.memory()), file);
+                ManifestFiles.copy(chunks, PatchedManifest.read(ChunkId.ofHex(saved.memory()), chunks), file);
             }
         }
         return file.toString();
