@@ -152,7 +152,8 @@ final class MaintenanceCommands {
                                 + " lease (7 to 120) is the number of seconds after which a silent host counts as dead."
                                 + " copies (2 to 9) is the number of hosts that store each chunk."
                                 + " reserve (off, host, zone) refuses deploys that leave no capacity for the loss of a host or a zone."
-                                + " scrub (on, off) controls the background check of chunks, scrub-after is its interval in seconds, and scrub-rate is its limit per host in MiB/s.")
+                                + " scrub (on, off) controls the background check of chunks, scrub-after is its interval in seconds, and scrub-rate is its limit per host in MiB/s."
+                                + " audit-days (1 to 9999) is how long each host keeps its audit log.")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")

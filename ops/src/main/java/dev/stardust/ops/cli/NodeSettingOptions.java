@@ -20,7 +20,7 @@ final class NodeSettingOptions {
     @Option(
             names = "--port-base",
             paramLabel = "PORT",
-            description = "Use four consecutive ports starting at PORT. The first is the API port (default: 7700).")
+            description = "Use five consecutive ports starting at PORT. The first is the API port (default: 7700).")
     private Integer portBase;
 
     @Option(

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * @param data the data directory
  * @param name the host's name
  * @param bind the address to listen on
- * @param portBase the first of four consecutive ports
+ * @param portBase the first of five consecutive ports
  * @param memoryMib the memory available to VMs
  * @param tokenFile the file with the API token
  * @param confine whether workers run in a sandbox
