@@ -46,6 +46,12 @@ public final class AeronDriver implements AutoCloseable {
     /** How often the gaps of a stream are checked for due NAKs. Aeron's default of 0.1 ms keeps the driver spinning. */
     private static final long NAK_CHECK_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
+    /**
+     * Holds 8,192 counters, of which a stream needs about ten. Aeron allocates five times this size on disk, and its
+     * default is 8 MiB.
+     */
+    private static final int COUNTER_BYTES = 1 << 20;
+
     static final int WANTED_SOCKET_BYTES = 2 << 20;
 
     private final MediaDriver driver;
@@ -102,6 +108,7 @@ public final class AeronDriver implements AutoCloseable {
                     .ipcTermBufferLength(TERM_BYTES)
                     .asyncExecutorIdleStrategy(helper)
                     .termBufferSparseFile(true)
+                    .counterValuesBufferLength(COUNTER_BYTES)
                     .mtuLength(datagramBytes)
                     .sendChannelEndpointSupplier(
                             (channel, status, context) -> new BatchingSender(channel, status, context, options))
