@@ -69,23 +69,22 @@ public final class StoreCommand implements Callable<Integer> {
             names = "--clones",
             paramLabel = "N",
             defaultValue = "1000",
-            description =
-                    "Create N clones of one image in the part 'density', and write 10 MB to each (default: 1000).")
+            description = "Clone a volume N times in the part 'clone' (default: 1000).")
     private int clones;
 
     @Option(
             names = "--bases",
             paramLabel = "N",
-            defaultValue = "100",
+            defaultValue = "10",
             description =
-                    "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
+                    "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 10).")
     private int bases;
 
     @Option(
             names = "--vms",
             paramLabel = "N",
-            defaultValue = "200",
-            description = "Run N VMs in the part 'metadata' (default: 200).")
+            defaultValue = "20",
+            description = "Run N VMs at once in each of the parts 'density', 'layered' and 'mixed' (default: 20).")
     private int vms;
 
     @Option(
@@ -116,12 +115,13 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("scrub", (folder, report) -> new ScrubPart(folder, images()).addTo(report));
         all.put("index", (folder, report) -> new IndexPart(folder, chunks).addTo(report));
         all.put("files", (folder, report) -> new FilesPart(folder, files).addTo(report));
-        all.put("density", (folder, report) -> new DensityPart(folder, images().get(1), clones).addTo(report));
+        all.put("clone", (folder, report) -> new ClonePart(folder, images().get(1), clones).addTo(report));
+        all.put("density", (folder, report) -> new DensityPart(folder, GuestImages.flat(), vms, 10).addTo(report));
+        all.put("layered", (folder, report) -> new DensityPart(folder, GuestImages.layered(), vms, 10).addTo(report));
+        all.put("mixed", (folder, report) -> new DensityPart(folder, GuestImages.mixed(cache(), bases), vms, 20).addTo(report));
         all.put("dedup", SameWritesPart::run);
-        all.put("metadata", (folder, report) -> new MetadataPart(folder, vms).addTo(report));
         all.put("guest-io", (folder, report) -> new GuestIoPart(folder, rounds).addTo(report));
         all.put("scale", ScalePart::run);
-        all.put("mixed", (folder, report) -> new MixedPart(folder, cache(), bases).addTo(report));
         all.put("pull", (folder, report) -> new PullPart(folder, rounds)
                 .addTo(report, new BenchImages(cache()).minbase()));
         all.put("backup", (folder, report) -> new BackupPart(folder, images(), rounds).addTo(report));
