@@ -4,10 +4,13 @@ import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * An LRU cache of a disk's decompressed extents, with up to {@link #SLOTS} buffers of 64 KiB (4 MiB) that are allocated
- * on demand. Not thread safe.
+ * on demand. Only {@link #loadQueued} may be called concurrently with other methods.
  */
 final class ChunkCache {
     static final int SLOTS = 64;
@@ -19,11 +22,26 @@ final class ChunkCache {
     }
 
     private final Loader loader;
-    private final NativeBuffer[] memory = new NativeBuffer[SLOTS];
+    private final Slot[] slots = new Slot[SLOTS];
     private final int[] extents = new int[SLOTS];
     private final long[] used = new long[SLOTS];
+    private final Queue<Slot> queued = new ConcurrentLinkedQueue<>();
     private long clock;
     private long loads;
+
+    /** A buffer. Its lock is held while it is loaded or assigned to another extent. */
+    private static final class Slot {
+        final ReentrantLock lock = new ReentrantLock();
+        final NativeBuffer memory = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
+        int extent;
+        boolean loaded;
+
+        /** Whether {@link #address} has returned the extent. */
+        boolean returned;
+
+        /** Set while the slot waits for {@link #loadQueued}. */
+        Loader ahead;
+    }
 
     ChunkCache(Loader loader) {
         this.loader = loader;
@@ -32,29 +50,111 @@ final class ChunkCache {
 
     /** Returns the address of the extent's bytes, which is valid until the next call. */
     long address(int extent) throws IOException {
+        Slot slot = slot(extent);
+        if (!slot.returned) {
+            // While another thread loads this extent, the time is better spent on the following ones.
+            while (slot.lock.isLocked() && loadQueued()) {}
+            slot.lock.lock();
+            try {
+                slot.ahead = null;
+                if (!slot.loaded) {
+                    loader.load(extent, slot.memory.address());
+                    slot.loaded = true;
+                }
+            } finally {
+                slot.lock.unlock();
+            }
+            slot.returned = true;
+            loads++;
+        }
+        return slot.memory.address();
+    }
+
+    /**
+     * Queues an extent that will probably be read soon.
+     *
+     * @param ahead must be thread safe
+     */
+    void queue(int extent, Loader ahead) {
+        Slot slot = slot(extent);
+        slot.lock.lock();
+        try {
+            if (!slot.loaded) {
+                slot.ahead = ahead;
+                queued.remove(slot); // Bounds the queue if no thread takes from it.
+                queued.add(slot);
+            }
+        } finally {
+            slot.lock.unlock();
+        }
+    }
+
+    /** Loads the next queued extent. Returns false if there is none. */
+    boolean loadQueued() {
+        Slot slot = queued.poll();
+        if (slot == null) {
+            return false;
+        }
+        slot.lock.lock();
+        try {
+            if (slot.ahead != null) {
+                slot.ahead.load(slot.extent, slot.memory.address());
+                slot.loaded = true;
+            }
+        } catch (IOException e) {
+            // A read of the extent loads it again, and handles the failure.
+        } finally {
+            slot.ahead = null;
+            slot.lock.unlock();
+        }
+        return true;
+    }
+
+    /** Empties the cache, and waits for the loads of other threads. */
+    void clear() {
+        for (int i = 0; i < SLOTS; i++) {
+            if (slots[i] != null) {
+                assign(i, -1);
+            }
+        }
+    }
+
+    /** Returns how many extents {@link #address} has returned that it had to load or that were loaded ahead. */
+    long loads() {
+        return loads;
+    }
+
+    /** Returns the extent's slot, which replaces the least recently used one if the extent has none. */
+    private Slot slot(int extent) {
         int oldest = 0;
         for (int i = 0; i < SLOTS; i++) {
             if (extents[i] == extent) {
                 used[i] = ++clock;
-                return memory[i].address();
+                return slots[i];
             }
             if (used[i] < used[oldest]) {
                 oldest = i;
             }
         }
-        if (memory[oldest] == null) {
-            memory[oldest] = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
+        if (slots[oldest] == null) {
+            slots[oldest] = new Slot();
         }
-        extents[oldest] = -1;
-        loader.load(extent, memory[oldest].address());
-        loads++;
-        extents[oldest] = extent;
+        assign(oldest, extent);
         used[oldest] = ++clock;
-        return memory[oldest].address();
+        return slots[oldest];
     }
 
-    /** Returns the number of loads so far. */
-    long loads() {
-        return loads;
+    private void assign(int i, int extent) {
+        Slot slot = slots[i];
+        slot.lock.lock();
+        try {
+            extents[i] = extent;
+            slot.extent = extent;
+            slot.loaded = false;
+            slot.returned = false;
+            slot.ahead = null;
+        } finally {
+            slot.lock.unlock();
+        }
     }
 }

@@ -33,6 +33,9 @@ abstract class ExtentVolume extends ReadOnlyVolume {
         NativeBuffer.copy(address(i) + from, address, length);
     }
 
+    /** Called after each successful read, with this volume's lock held. */
+    void onRead(long offset, int length) {}
+
     Extents extents() {
         return extents;
     }
@@ -71,5 +74,6 @@ abstract class ExtentVolume extends ReadOnlyVolume {
                 at += n;
             }
         }
+        onRead(offset, length);
     }
 }

@@ -15,6 +15,9 @@ public final class ManifestVolume extends ExtentVolume {
     private final ChunkCache cache;
     private final Consumer<int[]> awaited;
 
+    /** Null unless a guest reads this disk. */
+    private ReadAhead ahead;
+
     private ManifestVolume(Extents extents, ChunkCache.Loader loader, Consumer<int[]> awaited) {
         super(extents);
         this.awaited = awaited;
@@ -35,15 +38,16 @@ public final class ManifestVolume extends ExtentVolume {
     public static ManifestVolume of(ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited)
             throws IOException {
         requireSameStore(extents, segments);
-        return new ManifestVolume(
-                extents,
-                (i, address) -> segments.read(
-                        extents.segment(i), extents.recordOffset(i), extents.id(i), extents.length(i), address),
-                awaited);
+        return new ManifestVolume(extents, loader(extents, segments), awaited);
+    }
+
+    private static ChunkCache.Loader loader(ExtentMap extents, SegmentReader segments) {
+        return (i, address) ->
+                segments.read(extents.segment(i), extents.recordOffset(i), extents.id(i), extents.length(i), address);
     }
 
     /**
-     * Opens a disk on which a read of a damaged chunk waits until the node has repaired it.
+     * Opens a disk that reads ahead, and on which a read of a damaged chunk waits until the node has repaired it.
      *
      * @param damaged receives the damaged extents of each read attempt, on the reading thread
      */
@@ -51,7 +55,10 @@ public final class ManifestVolume extends ExtentVolume {
             ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited, Consumer<int[]> damaged)
             throws IOException {
         requireSameStore(extents, segments);
-        return new ManifestVolume(extents, new RepairingLoader(extents, segments, damaged, System::nanoTime), awaited);
+        ManifestVolume volume =
+                new ManifestVolume(extents, new RepairingLoader(extents, segments, damaged, System::nanoTime), awaited);
+        volume.ahead = new ReadAhead(extents, volume.cache, loader(extents, segments), ReadAhead.THREADS);
+        return volume;
     }
 
     private static void requireSameStore(ExtentMap extents, SegmentReader segments) throws IOException {
@@ -119,11 +126,20 @@ public final class ManifestVolume extends ExtentVolume {
         return cache.address(i);
     }
 
+    @Override
+    void onRead(long offset, int length) {
+        if (ahead != null) {
+            ahead.onRead(offset, length);
+        }
+    }
+
     /** How often a chunk was read from its segment. */
     synchronized long chunkLoads() {
         return cache.loads();
     }
 
     @Override
-    public void close() {}
+    public synchronized void close() {
+        cache.clear(); // The caller may close the segments next.
+    }
 }

@@ -61,7 +61,12 @@ public final class TieredVolume extends ExtentVolume {
     }
 
     @Override
-    public void close() {
+    void onRead(long offset, int length) {
+        segments.onRead(offset, length);
+    }
+
+    @Override
+    public synchronized void close() {
         segments.close();
     }
 }
