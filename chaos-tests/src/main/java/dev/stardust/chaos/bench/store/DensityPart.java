@@ -1,17 +1,16 @@
 package dev.stardust.chaos.bench.store;
 
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.chunk.store.ChunkMissingException;
-import dev.stardust.vm.start.HostDisks;
-import dev.stardust.chaos.ToolException;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.stream.IntStream;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chunk.store.ChunkMissingException;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskUsage;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -126,7 +126,8 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
 
     private DiskCopies copies(GuestNode node, List<String> images, int each) throws IOException {
         DiskCopies copies = DiskCopies.NONE;
-        try (ChunkStore store = ChunkStore.open(DataLayout.segments(node.member().data()))) {
+        try (ChunkStore store =
+                ChunkStore.open(DataLayout.segments(node.member().data()))) {
             for (String image : images) {
                 copies = copies.plus(DiskCopies.measure(disk(node, image + "-0"), store, each, folder));
             }
@@ -139,7 +140,8 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
                 Stream.concat(Stream.of("MB"), stages.keySet().stream()).toArray(String[]::new));
         Stream<String> entries = stages.values().stream()
                 .flatMap(stage -> stage.entrySet().stream())
-                .filter(entry -> entry.getValue() >= LISTED_BYTES && !entry.getKey().equals(TOTAL))
+                .filter(entry ->
+                        entry.getValue() >= LISTED_BYTES && !entry.getKey().equals(TOTAL))
                 .map(Map.Entry::getKey)
                 .distinct()
                 .sorted();
@@ -152,7 +154,8 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
 
     private static void compare(Report report, Map<String, Map<String, Long>> stages, DiskCopies copies, int vms) {
         long fixed = stages.getOrDefault(ALL_IMAGES, stages.get(ONE_IMAGE)).get(TOTAL);
-        Cost stardust = new Cost("Stardust, " + COLLECTED, fixed, stages.get(COLLECTED).get(TOTAL) - fixed, vms);
+        Cost stardust =
+                new Cost("Stardust, " + COLLECTED, fixed, stages.get(COLLECTED).get(TOTAL) - fixed, vms);
         ReportTable table = new ReportTable(
                 "MB",
                 "fixed",

@@ -1,18 +1,18 @@
 package dev.stardust.chaos.bench.store;
 
-import java.nio.ByteBuffer;
-import java.io.RandomAccessFile;
-import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chaos.External;
-import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.chunk.volume.ManifestVolume;
-import dev.stardust.chunk.volume.ExtentMap;
-import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.volume.Volume;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.chunk.volume.Volume;
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,12 +1,12 @@
 package dev.stardust.chaos.bench.store;
 
-import java.util.HashMap;
-import dev.stardust.cluster.retry.RetryPolicy;
-import java.util.Map;
 import dev.stardust.chaos.External;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /** Measures the disk space that a directory uses. */
 final class DiskUse {

@@ -1,12 +1,12 @@
 package dev.stardust.chaos.bench.store;
 
-import java.util.function.Consumer;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.report.Report;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** The images whose VMs {@link DensityPart} measures. */
 @FunctionalInterface

@@ -40,8 +40,7 @@ record GuestWork(Path packages, int ownMb) {
     /** Downloads the packages into a new directory below {@code scratch}. */
     static GuestWork prepare(Path scratch, int ownMb) throws IOException {
         Path packages = Files.createDirectory(scratch.resolve("debs"));
-        External.run(
-                TIMEOUT_S, List.of("sh", "-ec", "cd \"$0\"; apt-get download " + PACKAGES, packages.toString()));
+        External.run(TIMEOUT_S, List.of("sh", "-ec", "cd \"$0\"; apt-get download " + PACKAGES, packages.toString()));
         return new GuestWork(packages, ownMb);
     }
 

@@ -118,7 +118,8 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("clone", (folder, report) -> new ClonePart(folder, images().get(1), clones).addTo(report));
         all.put("density", (folder, report) -> new DensityPart(folder, GuestImages.flat(), vms, 10).addTo(report));
         all.put("layered", (folder, report) -> new DensityPart(folder, GuestImages.layered(), vms, 10).addTo(report));
-        all.put("mixed", (folder, report) -> new DensityPart(folder, GuestImages.mixed(cache(), bases), vms, 20).addTo(report));
+        all.put("mixed", (folder, report) -> new DensityPart(folder, GuestImages.mixed(cache(), bases), vms, 20)
+                .addTo(report));
         all.put("dedup", SameWritesPart::run);
         all.put("guest-io", (folder, report) -> new GuestIoPart(folder, rounds).addTo(report));
         all.put("scale", ScalePart::run);
