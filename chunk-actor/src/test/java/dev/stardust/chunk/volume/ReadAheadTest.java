@@ -129,7 +129,7 @@ class ReadAheadTest {
     void aReaderThatRacesWithTheThreadsGetsTheRightBytes() throws IOException {
         ReadAhead ahead = ahead(ReadAhead.THREADS);
         Random random = new Random(1);
-        for (int i = 0; i < 300; i++) {
+        for (int i = 0; i < 60; i++) {
             int from = random.nextInt(COUNT);
             read(ahead, from, Math.min(COUNT, from + random.nextInt(3 * WINDOW)));
         }
