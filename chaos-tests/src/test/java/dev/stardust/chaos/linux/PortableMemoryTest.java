@@ -96,20 +96,23 @@ class PortableMemoryTest {
         }
         assertNotEquals("", MemoryVm.filesWith(plain, wire), "the capture shows ordinary memory");
         assertEquals("", MemoryVm.filesWith(secret, wire));
+        Path file = vm.file().toRealPath();
+        assertTrue(file.startsWith("/dev/shm"), "the target has its saves on a device of their own");
+        assertTrue(operator.out("tier ls").matches("(?s).*node-2 +saves +[1-9][0-9.]* MiB.*"));
 
         operator.out("clone lasting --name twin");
         MemoryVm twin = new MemoryVm(operator, "twin");
         vm.shell("echo later >secret; echo disk >/root/file");
         assertEquals(sums, twin.sums());
-        assertEquals("", MemoryVm.filesWith(secret, operator.nodes().folder()));
+        assertEquals("", MemoryVm.filesWith(secret, operator.nodes().folder()) + MemoryVm.filesWith(secret, file));
         twin.cli("rm --force");
 
         operator.out("memory rollback lasting good");
         assertEquals(sums, vm.sums());
         assertEquals("disk", vm.shell("cat /root/file"));
-        Path file = vm.file();
+        Path link = vm.file().getParent();
         vm.cli("rm --force");
-        assertFalse(Files.exists(file.getParent()));
+        assertFalse(Files.exists(file.getParent()) || Files.isSymbolicLink(link));
     }
 
     /** Captures the traffic on the ports of the two nodes. */

@@ -43,6 +43,10 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     private static final String GUEST_CMDLINE = "mitigations=off cryptomgr.notests no_timer_check";
 
     private final Path folder;
+
+    /** The second node's {@code --saves-dir}, on another file system than its data directory. */
+    private final Path saves = Files.createTempDirectory(Path.of("/dev/shm"), "stardust-linux-saves-");
+
     private final LocalCluster nodes;
     private final Member first;
     private final Member second;
@@ -73,12 +77,14 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         int ports = LocalCluster.freePortBase(2);
         first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulatingWithC2);
         second = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulating);
+        Files.writeString(Files.createDirectories(second.data()).resolve("node.yaml"), "saves-dir: " + saves + "\n");
         cli = Cli.of(nodes, first);
         try {
             nodes.form(LIMIT_MS);
             cli.runLong("image", "build", "busybox").ok();
         } catch (Exception | AssertionError e) {
             nodes.close();
+            LocalCluster.deleteTree(saves);
             throw e;
         }
     }
@@ -228,5 +234,6 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     public void close() {
         nodes.close();
         LocalCluster.deleteTree(folder);
+        LocalCluster.deleteTree(saves);
     }
 }

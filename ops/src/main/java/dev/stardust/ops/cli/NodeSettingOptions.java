@@ -183,6 +183,13 @@ final class NodeSettingOptions {
     private String tierColdAfter;
 
     @Option(
+            names = "--saves-dir",
+            paramLabel = "DIR",
+            description = "Store the saves of persistent memory in this directory on a fast device. Existing saves"
+                    + " move there (default: the data directory).")
+    private Path savesDir;
+
+    @Option(
             names = "--master-key-file",
             paramLabel = "FILE",
             description = "Read the master key for encryption at rest from this file.")
@@ -245,6 +252,7 @@ final class NodeSettingOptions {
         put(options, "l3-size", l3Size);
         put(options, "tier-watermarks", tierWatermarks);
         put(options, "tier-cold-after", tierColdAfter);
+        putPath(options, "saves-dir", savesDir);
         putPath(options, "master-key-file", masterKeyFile);
         put(options, "master-key-command", masterKeyCommand);
         putPath(options, "recovery-key-file", recoveryKeyFile);

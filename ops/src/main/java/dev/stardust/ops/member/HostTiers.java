@@ -1,5 +1,7 @@
 package dev.stardust.ops.member;
 
+import java.util.Collections;
+import dev.stardust.vm.persistence.SaveDirectories;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -55,6 +57,7 @@ public final class HostTiers implements AutoCloseable {
     private final MemoryTier memory;
     private final TierBalancer balancer;
     private final PinnedChunks pinned;
+    private final SaveDirectories saves;
     private final Lane mover = Background.shared().lane("tier-mover");
 
     /** Reports are only hints, so those that the node cannot keep up with are dropped. */
@@ -71,7 +74,9 @@ public final class HostTiers implements AutoCloseable {
             DiskArrivals arrivals,
             MemoryTier memory,
             PrefetchLists lists,
-            TierLimits limits) {
+            TierLimits limits,
+            SaveDirectories saves) {
+        this.saves = saves;
         this.member = member;
         this.chunks = chunks;
         this.store = chunks.store();
@@ -153,7 +158,7 @@ public final class HostTiers implements AutoCloseable {
         return memory;
     }
 
-    /** Returns the tiers of this host, fastest first. */
+    /** Returns this host's tiers of chunks, fastest first, and then its tier of saves. */
     public List<Tiers.Tier> status() {
         ChunkMover directories = store.mover();
         List<Tiers.Tier> tiers = new ArrayList<>();
@@ -170,7 +175,23 @@ public final class HostTiers implements AutoCloseable {
                 .map(RemoteTier::status)
                 .ifPresent(l4 -> tiers.add(
                         tier(TierLevel.L4, l4.location(), l4.storedBytes(), 0, l4.queuedBytes(), l4.problem())));
+        saves.status().map(this::savesTier).ifPresent(tiers::add);
         return tiers;
+    }
+
+    /** Saves are not chunks, so their tier has no reads. */
+    private Tiers.Tier savesTier(SaveDirectories.Status status) {
+        return new Tiers.Tier(
+                "saves",
+                status.location().toString(),
+                status.usedBytes(),
+                status.capacityBytes(),
+                0,
+                0,
+                0,
+                0,
+                Collections.nCopies(store.reads().buckets(TierLevel.L2).size(), 0L),
+                status.problem());
     }
 
     private Tiers.Tier directory(SegmentDirectory directory, long usedBytes, String otherProblem) {

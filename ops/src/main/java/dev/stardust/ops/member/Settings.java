@@ -84,6 +84,7 @@ public record Settings(
             "--l2-size",
             "--l3-dir",
             "--l3-size",
+            "--saves-dir",
             "--tier-watermarks",
             "--tier-cold-after");
 

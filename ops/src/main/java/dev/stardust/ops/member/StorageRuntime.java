@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
@@ -54,6 +55,7 @@ final class StorageRuntime {
     private final WorkerEventRouter machineEvents;
     private final VmDisks disks;
     private final HostTiers tiers;
+    private final SaveDirectories saves;
 
     StorageRuntime(Member member, ChunkPeers peers, Components components) throws IOException {
         Settings settings = member.settings();
@@ -66,6 +68,7 @@ final class StorageRuntime {
                 .reserving()
                 .sealing(member.tlsStage().dialsTls());
         TierSettings tierSettings = TierSettings.of(settings.storage());
+        saves = components.add(SaveDirectories.open(data, tierSettings.saves()));
         store = components.add(tierSettings.openStore(DataLayout.segments(data)).compressing(settings.zstdLevel()));
         EncryptionRuntime.unlock(store, data);
         new Leftovers(data).delete(Member.temporary(settings), DiskFile::removeLeftovers);
@@ -89,7 +92,7 @@ final class StorageRuntime {
         DiskArrivals arrivals = components.add(new DiskArrivals(store, ringTier, QUIET_MS));
         firstReads = new FirstReads(member.registry(), chunks::tier, arrivals, RECORD_READS_MS, member.blocking());
         tiers = components.add(
-                new HostTiers(member, chunks, arrivals, memory, firstReads.lists(), tierSettings.limits()));
+                new HostTiers(member, chunks, arrivals, memory, firstReads.lists(), tierSettings.limits(), saves));
         machineEvents = new WorkerEventRouter(
                 components.add(new DiskOwners(arrivals)),
                 tiers,
@@ -146,6 +149,10 @@ final class StorageRuntime {
 
     HostTiers tiers() {
         return tiers;
+    }
+
+    SaveDirectories saves() {
+        return saves;
     }
 
     VmDisks disks() {

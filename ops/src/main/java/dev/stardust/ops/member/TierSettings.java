@@ -18,8 +18,9 @@ import java.util.regex.Pattern;
  *
  * @param l2 null to keep L2 in the data directory
  * @param l3 null for no L3
+ * @param saves null to keep the saves of persistent memory in the data directory
  */
-record TierSettings(Path l2, Path l3, TierLimits limits) {
+record TierSettings(Path l2, Path l3, Path saves, TierLimits limits) {
     private static final Map<String, Integer> SECONDS = Map.of("s", 1, "m", 60, "h", 3_600, "d", 86_400);
     private static final long MAX_SIZE_MIB = 1L << 30;
 
@@ -42,6 +43,7 @@ record TierSettings(Path l2, Path l3, TierLimits limits) {
         return new TierSettings(
                 directory(options, "--l2-dir"),
                 l3,
+                directory(options, "--saves-dir"),
                 new TierLimits(
                         bytes(options, "--l2-size"),
                         l3 != null,

@@ -185,7 +185,7 @@ final class VmRuntime {
     /** Deletes the leftovers of VMs that no longer run, and takes over the VMs that still do. */
     void resume(Keepers keepers, Components components) throws IOException {
         PersistentMemories memories = components.add(new PersistentMemories(new MemoryHost(
-                hostId, settings.data(), member.catalog(), storage.chunks(), member.keys(), keepers.events())));
+                hostId, settings.data(), member.catalog(), storage.chunks(), member.keys(), keepers.events(), storage.saves())));
         vmHost.services().enable(memories);
         storage.machineEvents().onMemorySaved(memories::saved);
         vmHost.lookedAfterBy(
@@ -195,6 +195,7 @@ final class VmRuntime {
         hypervisors.kvm().timeoutWarning().ifPresent(warning -> keepers.events().add("cluster", "", warning));
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
+        storage.saves().start(vm -> workers.machine(vm).isPresent());
         components.add(localDisks().deduplicate(member.catalog()));
     }
 

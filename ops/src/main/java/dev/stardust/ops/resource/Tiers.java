@@ -42,7 +42,7 @@ public final class Tiers {
      * @param problem empty if the tier is healthy
      */
     public record Tier(
-            @OneOf({"l1", "l2", "l3", "peers", "l4"}) String tier,
+            @OneOf({"l1", "l2", "l3", "peers", "l4", "saves"}) String tier,
             String location,
             long usedBytes,
             long capacityBytes,

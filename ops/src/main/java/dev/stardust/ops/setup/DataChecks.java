@@ -1,5 +1,7 @@
 package dev.stardust.ops.setup;
 
+import dev.stardust.vm.persistence.SaveDevice;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
@@ -35,6 +37,7 @@ final class DataChecks {
         findings.add(disk(existingAncestor().toFile().getUsableSpace() >> 20));
         findings.add(certificates(Instant.now()));
         findings.addAll(leftovers());
+        findings.addAll(missingSaves());
         return findings;
     }
 
@@ -47,6 +50,18 @@ final class DataChecks {
                                         "the node cannot delete the unused " + path,
                                         "sudo lsattr -aR " + ShellText.quote(path)
                                                 + "  # look for immutable files and mounts; the next start of the node tries again"))
+                        .toList();
+    }
+
+    /** A running node also reports this among its tiers. Only the node's user can read the links. */
+    List<Finding> missingSaves() throws IOException {
+        return !Files.isReadable(DataLayout.memories(data))
+                ? List.of()
+                : SaveDevice.missingDevices(data).stream()
+                        .map(path -> Finding.error(
+                                "saves",
+                                "the directory " + path + " with the saves of persistent memory is missing",
+                                "sudo mount " + ShellText.quote(path.getParent())))
                         .toList();
     }
 

@@ -116,7 +116,7 @@ public final class MovedData {
         return (bytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
     }
 
-    private Map<String, Path> files(String vm) {
+    private Map<String, Path> files(String vm) throws IOException {
         Map<String, Path> files = new TreeMap<>();
         host.hooks.storedFiles(vm, files);
         return files;
@@ -171,14 +171,31 @@ public final class MovedData {
         return (int) Math.min(BLOCK_BYTES, part.sizeBytes() - block * BLOCK_BYTES);
     }
 
-    /** Fails unless this host's disk has space for the blocks of these parts. */
+    /** Fails unless this host's disks have space for the blocks of these parts. */
     public void requireSpace(List<Part> parts) throws IOException {
+        List<Part> saves = parts.stream().filter(MovedData::isSave).toList();
+        Optional<Path> device = saves.isEmpty()
+                ? Optional.empty()
+                : host.persistent.orElseThrow().directories().device();
+        if (device.isPresent() && !Files.getFileStore(device.get()).equals(Files.getFileStore(host.data))) {
+            requireSpace(saves, device.get(), "its device for saves");
+            requireSpace(parts.stream().filter(part -> !isSave(part)).toList(), host.data, "its disk");
+        } else {
+            requireSpace(parts, host.data, "its disk");
+        }
+    }
+
+    private static void requireSpace(List<Part> parts, Path directory, String disk) throws IOException {
         long bytes = parts.stream().mapToLong(Part::blocks).sum() * BLOCK_BYTES;
-        long missing = FreeSpaceReserve.missing(host.data, bytes);
+        long missing = FreeSpaceReserve.missing(directory, bytes);
         if (missing > 0) {
-            throw new IOException("its disk needs " + ((missing >> 20) + 1)
+            throw new IOException(disk + " needs " + ((missing >> 20) + 1)
                     + " MiB more free space. Free space there, or choose another target host");
         }
+    }
+
+    private static boolean isSave(Part part) {
+        return part.type() == Type.FILE && part.item().equals(PersistentMemoryHook.SAVE);
     }
 
     /** Creates the chunk fetch of one move. {@code mibPerSecond} is 0 for no limit. */
@@ -211,6 +228,9 @@ public final class MovedData {
     }
 
     public Writer createFile(Part part) throws IOException {
+        if (isSave(part)) {
+            host.persistent.orElseThrow().directories().prepare(part.owner());
+        }
         Path path = file(part);
         DurableFolder.create(path.getParent());
         NativeFile file = NativeFile.create(path);

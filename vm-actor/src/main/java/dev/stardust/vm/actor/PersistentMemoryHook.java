@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.layout.DataLayout;
@@ -17,6 +18,9 @@ import java.util.function.Function;
 
 /** The persistent memory of a VM, which is saved whenever its machine goes away. */
 record PersistentMemoryHook(HostServices host) implements VmHook {
+    /** The key of the save file among the {@link #storedFiles}. */
+    static final String SAVE = "memory";
+
     private static boolean isUsedBy(VmRecord vm) {
         return vm.spec().extras().persistentMemory() != null;
     }
@@ -53,8 +57,8 @@ record PersistentMemoryHook(HostServices host) implements VmHook {
     }
 
     @Override
-    public void storedFiles(String vm, Map<String, Path> files) {
-        files.put("memory", DataLayout.memories(host.data).resolve(vm).resolve(SaveFormat.FILE));
+    public void storedFiles(String vm, Map<String, Path> files) throws IOException {
+        files.put(SAVE, SaveDirectories.file(host.data, vm));
     }
 
     /** Destroys a machine whose start was interrupted, because its persistent memory may be incomplete. */
@@ -87,8 +91,10 @@ record PersistentMemoryHook(HostServices host) implements VmHook {
 
     @Override
     public void delete(String vm, Step next) throws IOException {
-        host.persistent.ifPresent(memories -> memories.forget(vm));
-        FileTree.delete(DataLayout.memories(host.data).resolve(vm));
+        if (host.persistent.isPresent()) {
+            host.persistent.get().forget(vm);
+            host.persistent.get().directories().delete(vm);
+        }
         next.run();
     }
 }

@@ -121,7 +121,7 @@ interface VmHook {
     }
 
     /** Adds the files that a stopped VM takes along in a move, besides its disks. A key means the same on every host. */
-    default void storedFiles(String vm, Map<String, Path> files) {}
+    default void storedFiles(String vm, Map<String, Path> files) throws IOException {}
 
     // Recover after a node restart: in the order of the list. A hook that fails for one VM does not stop the others.
 

@@ -150,8 +150,10 @@ final class VmHooks implements VmHook {
     }
 
     @Override
-    public void storedFiles(String vm, Map<String, Path> files) {
-        forward.forEach(hook -> hook.storedFiles(vm, files));
+    public void storedFiles(String vm, Map<String, Path> files) throws IOException {
+        for (VmHook hook : forward) {
+            hook.storedFiles(vm, files);
+        }
     }
 
     @Override

@@ -1,5 +1,7 @@
 package dev.stardust.vm.dedup;
 
+import dev.stardust.vm.persistence.SaveDirectories;
+import java.nio.file.Path;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskUsage;
@@ -34,10 +36,10 @@ public final class HostUsage {
     /**
      * The usage of a host.
      *
-     * @param vmBytes the logical size of the VMs' disks
+     * @param vmBytes the logical size of the VMs' disks and saves
      * @param volumeBytes the logical size of the volumes
      * @param chunkBytes the stored size of the chunks
-     * @param deltaBytes the stored size of the writable layers
+     * @param deltaBytes the stored size of the writable layers, and of the saves of persistent memory
      * @param error the first failure, which makes the numbers incomplete; or empty
      * @param layerBytes the size of the files of image layers
      */
@@ -62,20 +64,23 @@ public final class HostUsage {
         this.disks = disks;
     }
 
-    public static Behavior<Measure> create(ChunkNode chunks, HostDisks disks, HostedVms vms, Executor blocking) {
+    public static Behavior<Measure> create(Path data, ChunkNode chunks, HostDisks disks, HostedVms vms, Executor blocking) {
         return Behaviors.receiveMessage(request -> {
-            blocking.execute(() -> request.replyTo().tell(new HostUsage(chunks, disks).measure(vms)));
+            blocking.execute(() -> request.replyTo().tell(new HostUsage(chunks, disks).measure(data, vms)));
             return Behaviors.same();
         });
     }
 
-    private Report measure(HostedVms hosted) {
+    private Report measure(Path data, HostedVms hosted) {
         List<HostedVms.Vm> vms = read(hosted::all, List.of());
         long vmBytes = 0;
         for (HostedVms.Vm vm : vms) {
             vmBytes += IntStream.range(0, vm.spec().disks().size())
                     .mapToLong(disk -> logicalBytes(() -> disks.layers(vm.spec(), disk, 0)))
                     .sum();
+            long saveBytes = read(() -> SaveDirectories.bytes(data, vm.spec().name()), 0L);
+            vmBytes += saveBytes;
+            deltaBytes += saveBytes;
         }
         List<String> volumes = read(disks.volumes()::names, List.of());
         long volumeBytes = volumes.stream()

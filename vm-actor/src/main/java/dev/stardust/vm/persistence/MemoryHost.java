@@ -35,7 +35,7 @@ import java.util.function.UnaryOperator;
  * @param id the host's id
  * @param data its data directory
  */
-public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks, KeyWrapper keys, EventLog events) {
+public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks, KeyWrapper keys, EventLog events, SaveDirectories directories) {
     /** Enough to read or write the largest persistent memory on a slow disk. */
     private static final Duration WORKER_TIMEOUT = Duration.ofHours(2);
 
@@ -46,8 +46,8 @@ public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks
         return DataLayout.memories(data).resolve(vm.name());
     }
 
-    Path file(ResolvedSpec vm) {
-        return directory(vm).resolve(SaveFormat.FILE);
+    Path file(ResolvedSpec vm) throws IOException {
+        return SaveDirectories.file(data, vm.name());
     }
 
     byte[] key(MemoryEntry entry) throws IOException {
@@ -95,15 +95,20 @@ public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks
     }
 
     /**
-     * Copies the last save of one of the VM's files to the chunk store.
+     * Copies the VM's last save to the chunk store.
      *
-     * @param snapshotBytes the length of a snapshot's save in the file; 0 for the VM's own last save
      * @throws RejectedSaveException if the file has no save of at least {@code minimum}
      */
-    StoredSave store(Path path, MemoryEntry entry, long minimum, long snapshotBytes, ChunkSink sink)
+    StoredSave store(ResolvedSpec vm, MemoryEntry entry, long minimum, ChunkSink sink) throws IOException {
+        try (NativeFile file = NativeFile.openRead(file(vm))) {
+            return store(file, entry, minimum, 0, sink);
+        }
+    }
+
+    /** {@code snapshotBytes} is the length of a snapshot's save in the file, or 0 for the VM's own last save. */
+    StoredSave store(NativeFile file, MemoryEntry entry, long minimum, long snapshotBytes, ChunkSink sink)
             throws IOException {
-        try (NativeFile file = NativeFile.openRead(path);
-                SaveReader reader = new SaveReader(file, SaveFormat.fileKey(key(entry), file))) {
+        try (SaveReader reader = new SaveReader(file, SaveFormat.fileKey(key(entry), file))) {
             SaveReader.Save save =
                     snapshotBytes == 0 ? reader.last(minimum, false) : reader.last(minimum, true, snapshotBytes);
             if (snapshotBytes != 0 && save.length() != snapshotBytes) {
@@ -121,7 +126,7 @@ public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks
     /** Copies the VM's last save. If there is none, copies the file as it is, so that the copy is rejected like the file. */
     StoredSave storeAnyway(ResolvedSpec vm, MemoryEntry entry, long minimum, ChunkSink sink) throws IOException {
         try {
-            return store(file(vm), entry, minimum, 0, sink);
+            return store(vm, entry, minimum, sink);
         } catch (RejectedSaveException e) {
             try (NativeFile file = NativeFile.openRead(file(vm))) {
                 String manifest = saves().write(file, file.size(), null, sink);

@@ -45,7 +45,6 @@ public final class PersistentMemories implements AutoCloseable {
     /** How long a stop waits for the cluster to record and replicate the last save. The attempts continue afterwards. */
     private static final long RECORD_TIMEOUT_S = 3;
 
-    private static final String SNAPSHOT_FILE = "persistent";
 
     private final MemoryHost host;
     private final BootVerifier verifier;
@@ -80,10 +79,10 @@ public final class PersistentMemories implements AutoCloseable {
      */
     public CompletionStage<Function<RemoteMachine, CompletionStage<?>>> prepare(ResolvedSpec vm, StartSource source) {
         return async(() -> {
+            host.directories().prepare(vm.name());
             MemoryStart start = new MemoryStart(host, vm, lastSeen(vm));
             Optional.ofNullable(replacements.get(vm.name())).ifPresent(start::replace);
             replacements.remove(vm.name());
-            DurableFolder.create(host.directory(vm));
             boolean migrates = source.continuesGuest();
             Optional<String> withheld = migrates ? Optional.empty() : start.verify(verifier);
             return machine -> async(() -> {
@@ -246,7 +245,7 @@ public final class PersistentMemories implements AutoCloseable {
                         + saved.boot().reason());
             }
             return host.store(
-                    host.file(vm), entry(vm), saved.sequence(), 0, host.chunks().tier());
+                    vm, entry(vm), saved.sequence(), host.chunks().tier());
         });
     }
 
@@ -285,22 +284,20 @@ public final class PersistentMemories implements AutoCloseable {
         return host.storeAnyway(vm, entry, Math.max(minimum, lastSeen(vm)), sink);
     }
 
-    /** Links the VM's file into a snapshot's directory, while the worker keeps it from being replaced. */
-    public void link(ResolvedSpec vm, Path snapshot) throws IOException {
-        Files.deleteIfExists(snapshot.resolve(SNAPSHOT_FILE));
-        Files.createLink(snapshot.resolve(SNAPSHOT_FILE), host.file(vm));
+    /** Opens the VM's file for a snapshot, while the worker keeps it from being replaced. It then outlasts the VM. */
+    public NativeFile openSave(ResolvedSpec vm) throws IOException {
+        return NativeFile.openRead(host.file(vm));
     }
 
-    /** Stores the save of a running VM's snapshot. */
-    public StoredSave storeLinked(ResolvedSpec vm, Path snapshot, ChunkSink sink) throws IOException {
-        return storeLinked(vm, snapshot, snapshot, sink);
-    }
-
-    /** Stores a save whose {@link #link} is in another directory than the worker's export. */
-    public StoredSave storeLinked(ResolvedSpec vm, Path snapshot, Path links, ChunkSink sink) throws IOException {
-        try (DataInputStream length = new DataInputStream(Files.newInputStream(snapshot.resolve(MemoryOps.EXPORT)))) {
-            return host.store(links.resolve(SNAPSHOT_FILE), entry(vm), 0, length.readLong(), sink);
+    /** Stores the save of a running VM's snapshot, given the worker's export and the file from {@link #openSave}. */
+    public StoredSave storeExported(ResolvedSpec vm, Path export, NativeFile save, ChunkSink sink) throws IOException {
+        try (DataInputStream length = new DataInputStream(Files.newInputStream(export.resolve(MemoryOps.EXPORT)))) {
+            return host.store(save, entry(vm), 0, length.readLong(), sink);
         }
+    }
+
+    public SaveDirectories directories() {
+        return host.directories();
     }
 
     @Override

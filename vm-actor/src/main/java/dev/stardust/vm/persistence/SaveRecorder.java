@@ -145,7 +145,7 @@ final class SaveRecorder {
     private void replicate(MemoryEntry entry, long sequence) throws IOException {
         host.holdingChunks(() -> {
             StoredSave copy =
-                    host.store(host.file(vm), entry, sequence, 0, host.chunks().tier());
+                    host.store(vm, entry, sequence, host.chunks().tier());
             // The VM may have started again meanwhile, with other regions.
             return host.update(
                     vm,

@@ -1,5 +1,6 @@
 package dev.stardust.vm.snapshot;
 
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.disk.BaseExport;
 import java.nio.file.Path;
@@ -8,6 +9,7 @@ import java.nio.file.Path;
  * The data that a worker wrote out while its guest was paused for a snapshot.
  *
  * @param links the directory with hard links to the frozen layers; unlike {@code folder}, it is never in memory
+ * @param save the open save file of the persistent memory, which may be on another device than the links; or null
  * @param layers see {@link BaseExport.Reply}
  */
-record Export(Path folder, Path links, MachineState state, int[] layers, long pausedUs) {}
+record Export(Path folder, Path links, NativeFile save, MachineState state, int[] layers, long pausedUs) {}

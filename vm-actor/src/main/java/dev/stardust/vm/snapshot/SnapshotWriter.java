@@ -127,7 +127,7 @@ final class SnapshotWriter {
         sink.sync();
         StoredSave regions = vm.extras().persistentMemory() == null || (memory == null && !options.savesDisks())
                 ? null
-                : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), export.links(), sink);
+                : host.persistentMemories().orElseThrow().storeExported(vm, export.folder(), export.save(), sink);
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
         return new Snapshot(now, sink.storedBytes(), export.pausedUs(), copied == null ? null : copied.dataBytes());
     }

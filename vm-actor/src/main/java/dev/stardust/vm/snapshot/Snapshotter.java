@@ -1,5 +1,6 @@
 package dev.stardust.vm.snapshot;
 
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.cluster.protocol.Causes;
@@ -120,8 +121,7 @@ public final class Snapshotter {
                 .whenCompleteAsync(
                         (all, failure) -> {
                             delete(folder(vm, machine));
-                            export.thenAccept(files ->
-                                    List.of(files.folder(), files.links()).forEach(Snapshotter::delete));
+                            export.thenAccept(Snapshotter::release);
                             run.finish();
                         },
                         blocking);
@@ -248,7 +248,7 @@ public final class Snapshotter {
                         throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);
                     }
                     return new Export(
-                            folder, folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
+                            folder, folder, null, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
                 }))
                 .thenCompose(stage -> stage);
     }
@@ -273,16 +273,16 @@ public final class Snapshotter {
             Files.createDirectories(safe.getParent());
             Files.move(export.folder(), safe);
             Files.createDirectories(links);
-            if (vm.extras().persistentMemory() != null) {
-                host.persistentMemories().orElseThrow().link(vm, links);
-            }
             for (int i = 0; export.layers() != null && i < export.layers().length; i++) {
                 if (export.layers()[i] > 0) {
                     disks.link(vm, i, export.layers()[i], links);
                 }
             }
+            NativeFile save = vm.extras().persistentMemory() == null
+                    ? null
+                    : host.persistentMemories().orElseThrow().openSave(vm);
             return CompletableFuture.completedStage(
-                    new Export(safe, links, export.state(), export.layers(), export.pausedUs()));
+                    new Export(safe, links, save, export.state(), export.layers(), export.pausedUs()));
         } catch (IOException e) {
             delete(safe);
             delete(links);
@@ -293,6 +293,18 @@ public final class Snapshotter {
                 throw new UncheckedIOException(
                         "cannot store the snapshot of VM " + vm.name() + ": " + e.getMessage(), e);
             });
+        }
+    }
+
+    private static void release(Export export) {
+        delete(export.folder());
+        delete(export.links());
+        try {
+            if (export.save() != null) {
+                export.save().close();
+            }
+        } catch (IOException e) {
+            LOG.warn("cannot close {}: {}", export.save().path(), e.getMessage());
         }
     }
 

@@ -24,10 +24,10 @@ import java.util.stream.Stream;
 /**
  * Replaces a VM's directory with another directory that then has the same files. Landlock rules follow a directory
  * rather than its name, so this gives a running worker access to the VM, or ends that access. No machine may use the
- * directory meanwhile.
+ * directory meanwhile. Internal: not part of the supported API.
  */
 @RunsIn(NODE)
-final class DirectorySwap {
+public final class DirectorySwap {
     private static final int SYS_RENAMEAT2 = 316;
     private static final int AT_FDCWD = -100;
     private static final int RENAME_EXCHANGE = 2;
@@ -135,7 +135,8 @@ final class DirectorySwap {
         }
     }
 
-    private static void exchange(Path one, Path other) {
+    /** Exchanges two names of one file system atomically. */
+    public static void exchange(Path one, Path other) {
         ByteBuffer first = Libc.cString(one.toString());
         ByteBuffer second = Libc.cString(other.toString());
         try {
