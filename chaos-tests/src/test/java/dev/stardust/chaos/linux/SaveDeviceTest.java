@@ -143,7 +143,7 @@ class SaveDeviceTest {
         assertPrints("df", "mount its device");
         Operator.stopNode(host);
         assertNotEquals(0, nodes.start(host).waitFor());
-        assertPrints("doctor --data " + host.data(), "sudo mount " + mountPoint);
+        assertPrints("doctor --data " + host.data(), "mount " + mountPoint);
         mount();
         operator.startNode(host);
     }
