@@ -16,7 +16,8 @@ public final class MachineDescription {
                 + Runtime.getRuntime().availableProcessors() + " CPUs, "
                 + memoryGib() + " GiB of memory, " + value("/etc/os-release", "PRETTY_NAME", "=") + ", Linux "
                 + System.getProperty("os.version").replaceAll("-.*", "") + ", Java "
-                + System.getProperty("java.version") + ". Guests run on " + GuestRunner.text()
+                + System.getProperty("java.version") + ". Test guests run on " + GuestRunner.text()
+ + ", and Linux guests on " + (GuestRunner.kvm().linux() ? "KVM" : "QEMU with software emulation")
                 + ". Load average at the start: "
                 + lines("/proc/loadavg").get(0).split(" ")[0] + ".";
     }
