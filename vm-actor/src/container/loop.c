@@ -6,10 +6,13 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
-enum { ATTEMPTS = 1000, SECTOR_BYTES = 512 };
+enum { ATTEMPTS = 1000 };
 
-int loop_attach(int file, uint64_t offset, bool read_only) {
-    struct loop_config config = {.fd = file, .block_size = SECTOR_BYTES, .info.lo_offset = offset};
+/* Direct I/O needs blocks that are no smaller than those of the host's disk. */
+enum { LAYER_BLOCK_BYTES = 4096 };
+
+int loop_attach(int file, uint64_t offset, bool read_only, int block_bytes) {
+    struct loop_config config = {.fd = file, .block_size = block_bytes, .info.lo_offset = offset};
     config.info.lo_flags = LO_FLAGS_AUTOCLEAR | (read_only ? LO_FLAGS_READ_ONLY : 0);
     int control = must(open("/dev/loop-control", O_RDWR | O_CLOEXEC), "open /dev/loop-control");
     for (int attempt = 1;; attempt++) {
@@ -43,9 +46,8 @@ static int open_if_backed_by(const char *device, const char *path, const struct 
     return -1;
 }
 
-int loop_of_layer(const char *path) {
+int loop_find(int file, const char *path) {
     struct stat status;
-    int file = must(open(path, O_RDONLY | O_CLOEXEC), "open the layer %s", path);
     must(fstat(file, &status), "inspect the layer %s", path);
     DIR *devices = fdopendir(must(open("/sys/block", O_RDONLY | O_CLOEXEC), "list /sys/block"));
     int loop = -1;
@@ -53,9 +55,20 @@ int loop_of_layer(const char *path) {
         loop = open_if_backed_by(entry->d_name, path, &status);
     }
     closedir(devices);
+    return loop;
+}
+
+int loop_of_layer(const char *path) {
+    int file = must(open(path, O_RDONLY | O_CLOEXEC), "open the layer %s", path);
+    /* Containers that start together would otherwise attach one device each, and cache the layer twice. */
+    int lock = must(open(LOCKS, O_RDWR | O_CLOEXEC), "open " LOCKS);
+    must(fcntl(lock, F_OFD_SETLKW, &(struct flock){.l_type = F_WRLCK, .l_start = LAYER_LOCK_AT, .l_len = 1}), "lock " LOCKS);
+    int loop = loop_find(file, path);
     if (loop < 0) {
-        return loop_attach(file, 0, true);
+        loop = loop_attach(file, 0, true, LAYER_BLOCK_BYTES);
+    } else {
+        close(file);
     }
-    close(file);
+    close(lock);
     return loop;
 }

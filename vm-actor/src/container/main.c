@@ -111,10 +111,13 @@ static int remove_cgroup(const char *path, const struct stat *status, int type, 
 int main(int count, char **values) {
     int setup[2], status, relay_count = 0;
     pid_t relays[MAX_ITEMS];
+    signal(SIGPIPE, SIG_IGN);
+    if (count > 2 && strcmp(values[1], "--share") == 0) {
+        return share_layer(values + 2);
+    }
     arguments = values + (count > 0);
     parse();
     setsid();
-    signal(SIGPIPE, SIG_IGN);
     umask(077);
     int worker = connect_to(text("%s/shim.sock", container.sockets));
     int console = connect_to(text("%s/shim.sock", container.sockets));

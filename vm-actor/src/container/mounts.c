@@ -45,6 +45,8 @@ static int mount_device(const char *type, int loop, bool read_only, const char *
     return mounted;
 }
 
+int mounts_open_layer(int loop) { return mount_device("erofs", loop, true, "a layer"); }
+
 static void attach(int mounted, const char *path, bool read_only, const char *name) {
     struct mount_attr settings = {
         .attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_NODEV | (read_only ? MOUNT_ATTR_RDONLY : 0),
@@ -99,7 +101,7 @@ static void mount_disk(const struct container *container, struct disk *disk, con
 static void mount_overlay(const int *loops, int count) {
     char options[1024] = "redirect_dir=on,index=on,xino=off,metacopy=off,upperdir=disk/upper,workdir=disk/work,lowerdir";
     for (int i = 0; i < count; i++) {
-        attach(mount_device("erofs", loops[i], true, "a layer"), text("%d", i), true, "a layer");
+        attach(mounts_open_layer(loops[i]), text("%d", i), true, "a layer");
         close(loops[i]);
         strcat(options, text("%c%d", i == 0 ? '=' : ':', i));
     }
@@ -132,7 +134,7 @@ static int clone_tree(const char *path) {
 void mounts_prepare(struct container *container) {
     mapping = users_mapping(container->first_user);
     for (struct disk *disk = container->disks; disk < container->disks + container->disk_count; disk++) {
-        disk->loop = loop_attach(disk_open(container->sockets, disk), disk->offset, disk->read_only);
+        disk->loop = loop_attach(disk_open(container->sockets, disk), disk->offset, disk->read_only, SECTOR_BYTES);
     }
     for (int i = 0; i < container->layer_count; i++) {
         layers[i] = loop_of_layer(container->layers[i]);

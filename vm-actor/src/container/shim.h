@@ -13,9 +13,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/un.h>
 #include <unistd.h>
 
-enum { MAX_ITEMS = 128, USER_IDS = 65536 };
+enum { MAX_ITEMS = 128, USER_IDS = 65536, SECTOR_BYTES = 512 };
+
+/* All nodes of a host lock bytes of this file: one for each range of user ids in use, and LAYER_LOCK_AT to attach a layer. */
+#define LOCKS "/run/stardust-users.lock"
+enum { LAYER_LOCK_AT = 1 << 20 };
 
 /* The tree that systemd-nspawn starts in. The image is only a directory in it, so no privileged code follows its links. */
 #define SKELETON "/run/skeleton"
@@ -77,6 +82,8 @@ bool write_all(int fd, const void *bytes, size_t length);
 /* These two return -1 and set errno on failure. The content that is read ends with a NUL. */
 int read_file(const char *path, char *content, size_t size);
 int write_file(const char *path, const char *content);
+/* Creates a Unix socket, and fills in the address of `path`. */
+int new_socket(const char *path, int type, struct sockaddr_un *address);
 int connect_to(const char *path);
 int listen_at(const char *path);
 /* Turns a child into a helper that has no privileges, and no descriptors but these two. */
@@ -90,7 +97,9 @@ int disk_open(const char *sockets, struct disk *disk);
 /* --- loop.c: the devices detach themselves after their last use --- */
 
 /* Takes ownership of the file. */
-int loop_attach(int file, uint64_t offset, bool read_only);
+int loop_attach(int file, uint64_t offset, bool read_only, int block_bytes);
+/* Returns the read-only device of a layer file, or -1 if it has none. */
+int loop_find(int file, const char *path);
 /* Reuses the device of another container, so that both get the same superblock and page cache. */
 int loop_of_layer(const char *path);
 
@@ -102,6 +111,13 @@ void mounts_prepare(struct container *container);
 void mounts_create(struct container *container);
 /* Returns when all writes have reached the worker. */
 void mounts_release(struct container *container);
+/* Returns a mount of a layer that is attached nowhere. */
+int mounts_open_layer(int loop);
+
+/* --- share.c --- */
+
+/* Makes DAX windows map the files of a mounted layer. The arguments are LAYER [SOCKET MAX_FILES]... */
+int share_layer(char **arguments);
 
 /* --- users.c --- */
 

@@ -11,11 +11,8 @@ enum { FIRST_USER = 0x70010000, RANGES = 4000 };
 /* The owner on disk of the files that overlayfs creates for itself as the host's root, such as whiteouts. */
 enum { HOST_ROOT_ON_DISK = 0x7FFFFFFE };
 
-/* All nodes of a host lock one byte of this file for each range in use. */
-static const char locks[] = "/run/stardust-users.lock";
-
 uid_t users_reserve(void) {
-    int fd = must(open(locks, O_RDWR | O_CREAT | O_CLOEXEC, 0600), "open %s", locks);
+    int fd = must(open(LOCKS, O_RDWR | O_CREAT | O_CLOEXEC, 0600), "open " LOCKS);
     int range = 0;
     while (fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK, .l_start = range, .l_len = 1}) < 0) {
         must(++range < RANGES ? 0 : -1, "run more than %d containers on one host", RANGES);

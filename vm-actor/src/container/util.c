@@ -5,7 +5,6 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
-#include <sys/un.h>
 
 /* The helpers' user is the one just below the ranges of the containers. */
 enum { TEXTS = 8, TEXT_BYTES = 8192, HELPER_USER = 0x7000FFFF };
@@ -80,24 +79,24 @@ int write_file(const char *path, const char *content) {
     return written ? 0 : -1;
 }
 
-static int new_socket(const char *path, struct sockaddr_un *address) {
+int new_socket(const char *path, int type, struct sockaddr_un *address) {
     errno = ENAMETOOLONG;
     must(strlen(path) < sizeof address->sun_path ? 0 : -1, "use the socket %s", path);
     *address = (struct sockaddr_un){.sun_family = AF_UNIX};
     strcpy(address->sun_path, path);
-    return must(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), "create a socket");
+    return must(socket(AF_UNIX, type | SOCK_CLOEXEC, 0), "create a socket");
 }
 
 int connect_to(const char *path) {
     struct sockaddr_un address;
-    int fd = new_socket(path, &address);
+    int fd = new_socket(path, SOCK_STREAM, &address);
     must(connect(fd, &address, sizeof address), "connect to %s", path);
     return fd;
 }
 
 int listen_at(const char *path) {
     struct sockaddr_un address;
-    int fd = new_socket(path, &address);
+    int fd = new_socket(path, SOCK_STREAM, &address);
     must(bind(fd, &address, sizeof address), "create %s", path);
     must(listen(fd, 4), "listen at %s", path);
     return fd;

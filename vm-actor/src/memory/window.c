@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -20,20 +21,39 @@ struct window {
     } parts[MAX_PARTS];
 };
 
+/* Returns the length of the list's first line, or 0 if it is malformed. */
+static int parse(const char *list, struct part *part, char path[PATH_MAX]) {
+    int length = 0;
+    return sscanf(list, "%zu %zu %4095[^\n] %n", &part->offset, &part->bytes, path, &length) == 3 ? length : 0;
+}
+
 struct window *window_open(const char *list) {
     struct window *window = calloc(1, sizeof *window);
     for (int length = 0; window && *list; list += length) {
         char path[PATH_MAX];
         struct part part;
         errno = EINVAL;
-        if (window->count == MAX_PARTS || sscanf(list, "%zu %zu %4095[^\n] %n", &part.offset, &part.bytes, path, &length) != 3
-            || (part.fd = open(path, O_RDONLY | O_CLOEXEC)) < 0) {
+        if (window->count == MAX_PARTS || (length = parse(list, &part, path)) == 0 || (part.fd = open(path, O_RDONLY | O_CLOEXEC)) < 0) {
             window_close(window);
             return NULL;
         }
         window->parts[window->count++] = part;
     }
     return window;
+}
+
+bool window_find(const char *list, const char *name, size_t *offset, size_t *bytes) {
+    char path[PATH_MAX];
+    struct part part;
+    bool found = false;
+    for (int length; (length = parse(list, &part, path)) > 0; list += length) {
+        if (strcmp(basename(path), name) == 0) {
+            *offset = part.offset;
+            *bytes = part.bytes;
+            found = true;
+        }
+    }
+    return found;
 }
 
 static bool map(char *at, size_t bytes, int fd, size_t offset) {

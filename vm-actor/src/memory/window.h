@@ -9,6 +9,9 @@ struct window;
 /* Opens the files of a list with one line "OFFSET BYTES PATH" for each, in ascending order. Returns NULL and sets errno on failure. */
 struct window *window_open(const char *list);
 
+/* Finds the file with that name in a list. Of a repeated layer it finds the highest position, which is the one that guests mount. */
+bool window_find(const char *list, const char *name, size_t *offset, size_t *bytes);
+
 /* Maps a range of the window that starts at `memory`, read-only. Gaps read as zeros. */
 bool window_map(const struct window *window, char *memory, size_t from, size_t to);
 

@@ -7,7 +7,8 @@
  * - The virtio-mem regions follow the boot RAM in the same file, but QEMU before 8.1 maps files only from their start. The whole file is
  *   mapped once, and the path REGION_PATH followed by an offset opens a window into that mapping.
  * - The DAX window consists of several files, but a memory backend has only one. WINDOW_PATH opens the files that STARDUST_WINDOW
- *   lists as one. With STARDUST_WINDOW_HERE and STARDUST_WINDOW_WANTED, they are loaded lazily.
+ *   lists as one. With STARDUST_WINDOW_HERE and STARDUST_WINDOW_WANTED, they are loaded lazily. At the socket
+ *   STARDUST_WINDOW_SOCKET, a container's shim can replace them with its own files.
  * - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so
  *   the hole is skipped and only the clone's private copy of the page is dropped.
  * - QEMU offers all its memory to KSM. That is ignored, and only with STARDUST_MERGE is the RAM mergeable. KSM merges only private
@@ -24,6 +25,7 @@
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS
 #include "../memory/arrive.h"
+#include "../memory/replace.h"
 #include "../memory/window.h"
 
 #include <arpa/inet.h>
@@ -35,6 +37,7 @@
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -152,10 +155,11 @@ static bool map_window(memory_mapper *real) {
     window = reserve(real, window_bytes);
     if (!window) return false;
     const char *here = getenv("STARDUST_WINDOW_HERE");
-    if (here) return arrival_begin_window(window, window_bytes, list, here, getenv("STARDUST_WINDOW_WANTED"), 0) != NULL;
-    struct window *layers = window_open(list);
-    bool mapped = layers && window_map(layers, window, 0, window_bytes);
+    struct window *layers = here ? NULL : window_open(list);
+    bool mapped = here ? arrival_begin_window(window, window_bytes, list, here, getenv("STARDUST_WINDOW_WANTED"), 0) != NULL
+                       : layers && window_map(layers, window, 0, window_bytes);
     window_close(layers);
+    if (mapped && !replacer_begin(window, list, getenv("STARDUST_WINDOW_SOCKET"))) perror("cannot share image layers with containers");
     return mapped;
 }
 

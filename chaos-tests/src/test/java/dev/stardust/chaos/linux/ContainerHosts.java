@@ -14,7 +14,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Nodes in network namespaces, which keep the bridges and firewall rules of containers away from this machine. */
@@ -74,14 +73,7 @@ final class ContainerHosts implements AutoCloseable {
 
     /** Returns a container's shim, followed by all its descendants. */
     List<ProcessHandle> processes(String host, String container) {
-        String directory = nodes.member(host).vmFolder(container) + " ";
-        Predicate<ProcessHandle> isShim =
-                process -> process.info().commandLine().orElse("").contains("stardust-shim " + directory);
-        ProcessHandle shim = ProcessHandle.allProcesses()
-                .filter(isShim)
-                .filter(process -> process.parent().filter(isShim).isEmpty())
-                .findFirst()
-                .orElseThrow();
+        ProcessHandle shim = LayerCache.shim(nodes.member(host), container);
         return Stream.concat(Stream.of(shim), shim.descendants()).toList();
     }
 

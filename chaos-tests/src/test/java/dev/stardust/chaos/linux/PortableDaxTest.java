@@ -1,5 +1,8 @@
 package dev.stardust.chaos.linux;
 
+import java.util.Set;
+import dev.stardust.chaos.External;
+import dev.stardust.ops.demo.LocalCluster;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -21,6 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(1200)
 @ExtendWith(PortableNodes.Pair.class)
 class PortableDaxTest {
+    private static final String CONTAINER = "dense-container";
+    private static final int SHARED_MIB = 16;
+
     private final PortableNodes pair;
 
     @TempDir
@@ -32,7 +38,7 @@ class PortableDaxTest {
 
     @AfterEach
     void cleanUp() throws Exception {
-        pair.cli().run("rm", "--force", "dense", "dense-copy");
+        pair.cli().run("rm", "--force", "dense", "dense-copy", CONTAINER);
         for (String kind : List.of("snapshot", "volume", "image")) {
             for (String name : out(kind + " ls -q")
                     .lines()
@@ -60,6 +66,74 @@ class PortableDaxTest {
     void layersStayMappedAndReadOnlyAcrossAMigration() throws Exception {
         importImage(1);
         new DensityWalk(this::out).take(DensityWalk.Step.MIGRATE, DensityWalk.Step.OVERWRITE);
+    }
+
+    @Test
+    void containerAndVmShareOneCopyOfALayer() throws Exception {
+        ContainerRequirements.assumeContainers();
+        importImage(SHARED_MIB);
+        out("run -d --name dense --host node-1 dense");
+        pair.shell("dense", "cat /srv/data >/dev/null");
+        startContainer();
+        awaitOneCopy("dense");
+
+        out("rm --force " + CONTAINER);
+        out("prune");
+        pair.shell("dense", DensityWalk.VERIFY_LAYERS);
+        out("rm --force dense");
+        String loops = "grep -ls " + pair.first().data() + " /sys/block/loop*/loop/backing_file; true";
+        LocalCluster.await("the VM has released the layer's loop device", PortableNodes.LIMIT_MS, () -> External.run(
+                        60, List.of("sh", "-c", loops))
+                .isBlank());
+    }
+
+    @Test
+    @Tag("soak")
+    void vmSharesLayersWithAnOlderContainerThroughEveryOperation() throws Exception {
+        ContainerRequirements.assumeContainers();
+        importImage(SHARED_MIB);
+        startContainer();
+        DensityWalk walk = new DensityWalk(this::out);
+        for (DensityWalk.Step step : List.of(
+                DensityWalk.Step.OVERWRITE, DensityWalk.Step.RESTORE, DensityWalk.Step.SLEEP, DensityWalk.Step.VOLUME)) {
+            awaitOneCopy("dense");
+            walk.take(step);
+        }
+        walk.take(DensityWalk.Step.MIGRATE, DensityWalk.Step.MIGRATE);
+        awaitOneCopy("dense");
+        out("rm --force " + CONTAINER);
+        startContainer();
+        out("clone dense --name dense-copy");
+        awaitOneCopy("dense-copy");
+    }
+
+    private void startContainer() throws Exception {
+        String line = "run -d --runtime container --net none --host node-1 --name " + CONTAINER;
+        pair.cli().run((line + " dense mapped-copy /srv/data").split(" ")).ok();
+    }
+
+    /** Waits until the VM reads the physical pages that the container maps, and the host caches no second copy. */
+    private void awaitOneCopy(String vm) throws Exception {
+        int pages = SHARED_MIB << 8;
+        LocalCluster.await("the VM and the container share one copy", PortableNodes.LIMIT_MS, () -> {
+            try {
+                pair.shell(vm, "cat /srv/data >/dev/null");
+                pair.shell(CONTAINER, "cat /srv/data >/dev/null");
+                Set<Long> common = PageFrames.readOnlyShared(LayerCache.shim(pair.first(), CONTAINER)
+                        .descendants()
+                        .filter(process -> process.info().command().orElse("").endsWith("/mapped-copy"))
+                        .findFirst()
+                        .orElseThrow());
+                common.retainAll(PageFrames.readOnlyShared(pair.guestProcess(vm)));
+                LayerCache cache = LayerCache.of(pair.first(), CONTAINER);
+                System.out.println(common.size() + " of " + pages + " pages in common; " + cache);
+                return common.size() == pages && cache.layerFileBytes() < SHARED_MIB << 19;
+            } catch (Exception e) {
+                throw new IllegalStateException(e);
+            }
+        });
+        pair.shell(vm, DensityWalk.VERIFY_LAYERS);
+        pair.shell(CONTAINER, "busybox sha256sum -cs /srv/sum");
     }
 
     @Test

@@ -1,5 +1,7 @@
 package dev.stardust.hypervisor.memory;
 
+import java.util.ArrayList;
+import java.util.List;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import java.util.Objects;
 
@@ -13,7 +15,7 @@ import java.util.Objects;
 public final class SharedWindow implements AutoCloseable {
     private final MappedMemory mapping;
     private final MemoryRegion region;
-    private Arrival arrival;
+    private final List<Runnable> beforeClose = new ArrayList<>();
 
     public SharedWindow(long guestAddress, long sizeBytes) {
         if (guestAddress < 0 || sizeBytes <= 0 || (guestAddress | sizeBytes) % MappedMemory.PAGE_SIZE != 0) {
@@ -46,14 +48,17 @@ public final class SharedWindow implements AutoCloseable {
 
     /** Sets the lazy loader that maps the files. It is closed with the window. */
     public void loadLazily(Arrival loader) {
-        arrival = loader;
+        beforeClose(loader::close);
+    }
+
+    /** Registers a step that stops a thread which changes the mappings. */
+    public void beforeClose(Runnable stop) {
+        beforeClose.add(stop);
     }
 
     @Override
     public void close() {
-        if (arrival != null) {
-            arrival.close();
-        }
+        beforeClose.forEach(Runnable::run);
         mapping.close();
     }
 }

@@ -40,6 +40,7 @@ public enum Syscall {
     SENDTO(44),
     RECVFROM(45),
     SENDMSG(46),
+    RECVMSG(47),
     SHUTDOWN(48),
     BIND(49),
     LISTEN(50),

@@ -16,6 +16,9 @@ public record DaxWindow(long guestAddress, long sizeBytes, List<Part> parts, Str
     /** The device's name in reports. */
     public static final String DEVICE = "dax";
 
+    /** The socket in the VM's directory at which the window accepts files, as in {@code src/memory/replace.h}. */
+    public static final String SOCKET = "dax.sock";
+
     /** A whole file at an offset in the window. */
     public record Part(long offset, long sizeBytes, String file) {}
 

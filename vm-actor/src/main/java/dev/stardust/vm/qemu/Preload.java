@@ -54,6 +54,7 @@ final class Preload {
         if (window != null) {
             environment.put("STARDUST_WINDOW", window.list());
             environment.put("STARDUST_WINDOW_BYTES", Long.toString(window.sizeBytes()));
+            environment.put("STARDUST_WINDOW_SOCKET", DaxWindow.SOCKET);
             if (window.loadsLazily()) {
                 environment.put("STARDUST_WINDOW_HERE", window.here());
                 environment.put(

@@ -149,7 +149,7 @@ public final class DaxWindows implements AutoCloseable {
     }
 
     /** Describes the window as it is after {@link #complete}. Returns null if the VM has no window. */
-    DaxWindow describe(ResolvedSpec vm) throws IOException {
+    public DaxWindow describe(ResolvedSpec vm) throws IOException {
         return sizeBytes(vm) == 0 ? null : window(vm, layers(vm), null);
     }
 
@@ -185,6 +185,11 @@ public final class DaxWindows implements AutoCloseable {
 
     private static ChunkId root(ResolvedSpec vm) {
         return ChunkId.ofHex(vm.disks().get(0).manifest());
+    }
+
+    /** Returns whether the mappings of a VM's window still change, because it is loaded lazily. */
+    public boolean isLoading(String vm) {
+        return lazy.isLoading(directories.of(vm));
     }
 
     /** Resumes lazy loading for a VM that kept running while its node was down. */

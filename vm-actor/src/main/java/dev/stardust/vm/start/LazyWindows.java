@@ -58,6 +58,11 @@ final class LazyWindows implements AutoCloseable {
         return Files.exists(wanted(vm));
     }
 
+    synchronized boolean isLoading(Path vm) {
+        return arrivals.values().stream()
+                .anyMatch(arrival -> !arrival.isOver() && arrival.readers().contains(DaxWindow.readerDirectory(vm)));
+    }
+
     /** Resumes loading for a VM that kept running while its node was down. */
     synchronized void resume(LayerParts layers, Path vm) throws IOException {
         if (Files.exists(ArrivingFile.here(name(layers)))) {

@@ -29,7 +29,7 @@ public final class ArrivingRam implements Arrival {
     /** From {@code linux/userfaultfd.h}: USERFAULTFD_IOC_NEW, UFFDIO_API, UFFDIO_REGISTER, UFFDIO_WAKE. */
     static final long[] IOCTLS = {0xAA00, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
 
-    private static final String LIBRARY = "libarrive.so";
+    static final String LIBRARY = "libarrive.so";
 
     /** {@code arrive.h}; public only because jnr-ffi implements it from another class loader. */
     public interface Library {
@@ -92,7 +92,7 @@ public final class ArrivingRam implements Arrival {
         }
     }
 
-    private static byte[] text(Object value) {
+    static byte[] text(Object value) {
         return (value + "\0").getBytes(StandardCharsets.UTF_8);
     }
 

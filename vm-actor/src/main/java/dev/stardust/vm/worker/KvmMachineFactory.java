@@ -97,6 +97,7 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
                 }
             }
         }
+        WindowReplacer.attach(window, files, spec.folder());
         return new DevicePart(DaxWindow.DEVICE, new PmemDevice(window));
     }
 

@@ -1,5 +1,9 @@
 package dev.stardust.vm.worker;
 
+import java.io.RandomAccessFile;
+import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.vm.layout.DataLayout;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -163,6 +167,43 @@ class KvmWorkerTest {
         await(machine.destroy());
         until("the vCPU's thread is gone", () -> vcpuThreads(copy.workerPid(), "a") == 0);
         assertTrue(workers.machine("a").isEmpty());
+    }
+
+    @Test
+    void windowMapsTheLargestFilesOfAMountedLayer(@TempDir Path scratch) throws Exception {
+        Path file = Files.createDirectories(DataLayout.layerFiles(data)).resolve("one.layer");
+        try (LoopLayer layer = LoopLayer.attach(file, scratch)) {
+            byte[] content = Files.readAllBytes(file);
+            DaxWindow.Part part = new DaxWindow.Part(1 << 16, content.length, file.toString());
+            CreateMachine spec = spec("a", kernel, "hb_ms=100").toBuilder()
+                    .window(new DaxWindow(1L << 32, 2 << 20, List.of(part), null))
+                    .build();
+            RemoteMachine machine = await(workers.start(spec, false));
+            Path socket = folder("a").resolve(DaxWindow.SOCKET);
+            until("the window accepts files", () -> Files.exists(socket) && layer.share(socket, 2, scratch).isEmpty());
+
+            Path maps = Path.of("/proc/" + machine.workerPid() + "/maps");
+            assertEquals(
+                    List.of("large", "medium"),
+                    Files.readAllLines(maps).stream()
+                            .filter(line -> line.matches(".* /(large|medium|small).*"))
+                            .map(line -> line.replaceAll(".* /|-link", ""))
+                            .sorted()
+                            .toList());
+            String first = Files.readAllLines(maps).stream()
+                    .filter(line -> line.endsWith(file.toString()))
+                    .findFirst()
+                    .orElseThrow();
+            try (RandomAccessFile worker = new RandomAccessFile(maps.resolveSibling("mem").toFile(), "r")) {
+                byte[] shown = new byte[content.length];
+                worker.seek(Long.parseLong(first.substring(0, first.indexOf('-')), 16));
+                worker.readFully(shown);
+                assertArrayEquals(content, shown);
+            }
+            beatsAfter("a", beats("a") + 2);
+            await(machine.destroy());
+            assertFalse(Files.readString(maps).contains(" /large"), "the destroyed VM still maps the layer");
+        }
     }
 
     @Test

@@ -22,13 +22,16 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class ContainerDriver implements Driver {
     private final DriverContext node;
     private final ContainerLauncher launcher;
+    private final LayerSharing sharing;
 
     /** The limits of each container that the host does not enforce. */
     private final Map<String, String> warnings = new ConcurrentHashMap<>();
 
-    public ContainerDriver(DriverContext node) {
+    public ContainerDriver(DriverContext node, LayerSharing.Specs specs) {
         this.node = node;
         this.launcher = new ContainerLauncher(node.data());
+        this.sharing = new LayerSharing(node, specs, launcher);
+        sharing.start();
     }
 
     @Override
@@ -90,5 +93,10 @@ public final class ContainerDriver implements Driver {
     @Override
     public String warning(String vm) {
         return warnings.getOrDefault(vm, "");
+    }
+
+    @Override
+    public void close() {
+        sharing.close();
     }
 }

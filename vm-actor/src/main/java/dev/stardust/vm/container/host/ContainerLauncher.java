@@ -53,13 +53,13 @@ final class ContainerLauncher {
         if (problem.isPresent()) {
             throw new IOException("this host cannot run containers: " + problem.get());
         }
-        install();
+        Path program = shim();
         Cgroups cgroups = Cgroups.ofHost();
         cgroups.removeLeftovers(cgroupPrefix + spec.name());
         List<Path> groups = cgroups.create(cgroupPrefix + spec.name());
         String warning = Cgroups.limit(groups, spec.memoryMib(), spec.cpus().count());
         ProcessBuilder shim = new ProcessBuilder(
-                        ShimCommand.of(plan, programs.resolve(SHIM), programs.resolve(AGENT), groups))
+                        ShimCommand.of(plan, program, programs.resolve(AGENT), groups))
                 .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD);
         shim.environment().clear();
@@ -100,6 +100,12 @@ final class ContainerLauncher {
                         : errors.isEmpty()
                                 ? "it was killed while it started. Give it more memory"
                                 : String.join("; ", errors)));
+    }
+
+    /** Returns the path of this build's shim. */
+    Path shim() throws IOException {
+        install();
+        return programs.resolve(SHIM);
     }
 
     /** Replaces the programs of an earlier node process. Running containers keep theirs. */

@@ -1,0 +1,75 @@
+package dev.stardust.vm.worker;
+
+import dev.stardust.hypervisor.libc.PackedLibrary;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.Errno;
+import dev.stardust.cluster.background.Background;
+import org.slf4j.LoggerFactory;
+import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.hypervisor.memory.SharedWindow;
+import org.slf4j.Logger;
+import java.io.IOException;
+import java.nio.file.Path;
+
+/**
+ * Lets the DAX window of a KVM VM map the files that containers have mounted. Wraps {@code src/memory/replace.c}, which
+ * QEMU's preloaded library also uses. Internal: not part of the supported API.
+ */
+public final class WindowReplacer {
+    private static final Logger LOG = LoggerFactory.getLogger(WindowReplacer.class);
+
+    /** {@code replace.h}; public only because jnr-ffi implements it from another class loader. */
+    public interface Library {
+        long replacer_begin(long window, byte[] list, byte[] path);
+
+        void replacer_end(long replacer);
+    }
+
+    private static Library library;
+
+    private long replacer;
+    private boolean closed;
+
+    private WindowReplacer() {}
+
+    /** Listens until the window is closed. The VM does not wait for the library to load, and runs even if that fails. */
+    static void attach(SharedWindow window, DaxWindow files, Path folder) {
+        WindowReplacer created = new WindowReplacer();
+        window.beforeClose(created::close);
+        Background.shared().run("window-replacer", () -> {
+            try {
+                created.begin(window, files, folder);
+            } catch (IOException | UnsatisfiedLinkError e) {
+                LOG.warn("VM {} cannot share image layers with containers: {}", folder.getFileName(), e.getMessage());
+            }
+        });
+    }
+
+    private synchronized void begin(SharedWindow window, DaxWindow files, Path folder) throws IOException {
+        if (closed) {
+            return;
+        }
+        Path socket = folder.resolve(DaxWindow.SOCKET);
+        replacer = library()
+                .replacer_begin(window.region().address(), ArrivingRam.text(files.list()), ArrivingRam.text(socket));
+        if (replacer == 0) {
+            throw new IOException("cannot listen at " + socket + ": " + Errno.text(Libc.errno()));
+        }
+    }
+
+    private static synchronized Library library() throws IOException {
+        if (library == null) {
+            // The library's file is deleted after the first call, which links it.
+            library = PackedLibrary.load(Library.class, ArrivingRam.LIBRARY, loaded -> loaded.replacer_end(0));
+        }
+        return library;
+    }
+
+    private synchronized void close() {
+        closed = true;
+        if (replacer != 0) {
+            library.replacer_end(replacer);
+            replacer = 0;
+        }
+    }
+}

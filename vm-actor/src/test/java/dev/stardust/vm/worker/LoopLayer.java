@@ -1,0 +1,54 @@
+package dev.stardust.vm.worker;
+
+import java.util.List;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.StandardCopyOption;
+import dev.stardust.vm.container.ContainerProfile;
+import dev.stardust.chunk.file.Tool;
+import java.util.Arrays;
+import java.util.Random;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.InputStream;
+
+/** A layer file on a read-only loop device, as a container leaves it. */
+record LoopLayer(Path file, String device) implements AutoCloseable {
+    /** Builds a layer with three files and a hard link. Ends the test as "not run here" if the host cannot mount it. */
+    static LoopLayer attach(Path file, Path scratch) throws IOException {
+        assumeTrue(
+                "root".equals(System.getProperty("user.name"))
+                        && Files.readString(Path.of("/proc/filesystems")).contains("\terofs\n")
+                        && Files.exists(Path.of("/dev/loop-control")),
+                "not run here: mounting a layer needs root, erofs and loop devices");
+        byte[] content = new byte[300_001];
+        new Random(1).nextBytes(content);
+        Path tree = Files.createDirectory(scratch.resolve("tree"));
+        Files.createLink(tree.resolve("large-link"), Files.write(tree.resolve("large"), content));
+        Files.write(tree.resolve("medium"), Arrays.copyOfRange(content, 7, 9_000));
+        Files.writeString(tree.resolve("small"), "text");
+        run("mkfs.erofs", "-Enoinline_data", file.toString(), tree.toString());
+        return new LoopLayer(file, run(Tool.ofSystem("losetup"), "--read-only", "--find", "--show", file.toString()));
+    }
+
+    /** Runs the shim as a node does, and returns its complaints. */
+    String share(Path socket, int maxFiles, Path scratch) throws IOException {
+        Path shim = scratch.resolve("stardust-shim");
+        try (InputStream in = ContainerProfile.class.getResourceAsStream("stardust-shim")) {
+            Files.copy(in, shim, StandardCopyOption.REPLACE_EXISTING);
+        }
+        Files.setPosixFilePermissions(shim, PosixFilePermissions.fromString("rwx------"));
+        return run(shim.toString(), "--share", file.toString(), socket.toString(), Integer.toString(maxFiles));
+    }
+
+    private static String run(String... command) throws IOException {
+        return Tool.run("erofs-utils", "to test a layer", List.of(command)).strip();
+    }
+
+    @Override
+    public void close() throws IOException {
+        run(Tool.ofSystem("losetup"), "--detach", device);
+    }
+}
