@@ -144,6 +144,5 @@ int share_layer(char **arguments) {
     if (window_count > 0) {
         replace_in_windows(loop, layer);
     }
-    posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED); /* Pages that a window still maps stay. */
     return 0;
 }

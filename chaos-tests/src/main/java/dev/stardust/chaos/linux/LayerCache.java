@@ -1,22 +1,22 @@
 package dev.stardust.chaos.linux;
 
-import java.util.stream.IntStream;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
-import dev.stardust.chunk.store.NativeFile;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.Files;
-import java.util.stream.Stream;
-import java.util.HashSet;
-import java.util.Set;
-import java.util.function.Predicate;
-import java.util.List;
-import java.nio.file.Path;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Measures with mincore(2) how much of a node's image layers is in the host's page cache. Needs root. Internal: not part
@@ -68,7 +68,8 @@ public record LayerCache(long sizeBytes, long layerFileBytes, long mountBytes) {
         long bytes = 0;
         try (Stream<Path> paths = Files.walk(top)) {
             for (Path path : paths.toList()) {
-                BasicFileAttributes file = Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+                BasicFileAttributes file =
+                        Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
                 if (file.isRegularFile() && file.size() > 0 && seen.add(file.fileKey())) {
                     bytes += cached(path, file.size());
                 }
@@ -85,6 +86,9 @@ public record LayerCache(long sizeBytes, long layerFileBytes, long mountBytes) {
                 throw new IOException("cannot find the cached pages of " + path + ": " + Errno.text(Libc.errno()));
             }
         }
-        return IntStream.range(0, resident.limit()).filter(i -> (resident.get(i) & 1) != 0).count() * PAGE_BYTES;
+        return IntStream.range(0, resident.limit())
+                        .filter(i -> (resident.get(i) & 1) != 0)
+                        .count()
+                * PAGE_BYTES;
     }
 }

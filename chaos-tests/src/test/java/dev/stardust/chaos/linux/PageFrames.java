@@ -1,13 +1,13 @@
 package dev.stardust.chaos.linux;
 
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.util.HashSet;
-import java.util.Set;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Set;
 
 /** Reads the numbers of the physical pages that a process maps. Needs root. */
 final class PageFrames {
@@ -28,7 +28,8 @@ final class PageFrames {
                     byte[] bytes = new byte[(int) (end - first) * Long.BYTES];
                     pagemap.seek(first * Long.BYTES);
                     pagemap.readFully(bytes);
-                    for (ByteBuffer entries = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN); entries.hasRemaining(); ) {
+                    for (ByteBuffer entries = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+                            entries.hasRemaining(); ) {
                         long entry = entries.getLong();
                         if (entry < 0) { // The highest bit marks a present page.
                             frames.add(entry & FRAME_MASK);

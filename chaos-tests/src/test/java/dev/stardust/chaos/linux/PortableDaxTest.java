@@ -1,16 +1,16 @@
 package dev.stardust.chaos.linux;
 
-import java.util.Set;
-import dev.stardust.chaos.External;
-import dev.stardust.ops.demo.LocalCluster;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.soak.DensityWalk;
+import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -95,7 +95,10 @@ class PortableDaxTest {
         startContainer();
         DensityWalk walk = new DensityWalk(this::out);
         for (DensityWalk.Step step : List.of(
-                DensityWalk.Step.OVERWRITE, DensityWalk.Step.RESTORE, DensityWalk.Step.SLEEP, DensityWalk.Step.VOLUME)) {
+                DensityWalk.Step.OVERWRITE,
+                DensityWalk.Step.RESTORE,
+                DensityWalk.Step.SLEEP,
+                DensityWalk.Step.VOLUME)) {
             awaitOneCopy("dense");
             walk.take(step);
         }

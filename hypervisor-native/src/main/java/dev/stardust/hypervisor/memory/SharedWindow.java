@@ -1,8 +1,8 @@
 package dev.stardust.hypervisor.memory;
 
+import dev.stardust.hypervisor.libc.MappedMemory;
 import java.util.ArrayList;
 import java.util.List;
-import dev.stardust.hypervisor.libc.MappedMemory;
 import java.util.Objects;
 
 /**

@@ -37,7 +37,10 @@ public final class Drivers implements AutoCloseable {
                 host.blocking,
                 new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors()),
                 new Admission());
-        drivers = List.of(new KvmDriver(node), new QemuDriver(node, host, host.spareLinks), new ContainerDriver(node, host.records::spec));
+        drivers = List.of(
+                new KvmDriver(node),
+                new QemuDriver(node, host, host.spareLinks),
+                new ContainerDriver(node, host.records::spec));
     }
 
     /** Returns the VM's driver, even if this host can no longer start machines with it. */

@@ -1,15 +1,15 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.libc.PackedLibrary;
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.cluster.background.Background;
-import org.slf4j.LoggerFactory;
-import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.hypervisor.libc.Errno;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.PackedLibrary;
 import dev.stardust.hypervisor.memory.SharedWindow;
-import org.slf4j.Logger;
+import dev.stardust.vm.driver.DaxWindow;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Lets the DAX window of a KVM VM map the files that containers have mounted. Wraps {@code src/memory/replace.c}, which

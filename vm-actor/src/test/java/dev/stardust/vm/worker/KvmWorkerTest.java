@@ -1,8 +1,5 @@
 package dev.stardust.vm.worker;
 
-import java.io.RandomAccessFile;
-import dev.stardust.vm.driver.DaxWindow;
-import dev.stardust.vm.layout.DataLayout;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -40,12 +37,15 @@ import dev.stardust.vm.disk.DiskImages;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.disk.MissedExtents;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -180,7 +180,10 @@ class KvmWorkerTest {
                     .build();
             RemoteMachine machine = await(workers.start(spec, false));
             Path socket = folder("a").resolve(DaxWindow.SOCKET);
-            until("the window accepts files", () -> Files.exists(socket) && layer.share(socket, 2, scratch).isEmpty());
+            until(
+                    "the window accepts files",
+                    () -> Files.exists(socket)
+                            && layer.share(socket, 2, scratch).isEmpty());
 
             Path maps = Path.of("/proc/" + machine.workerPid() + "/maps");
             assertEquals(
@@ -194,7 +197,8 @@ class KvmWorkerTest {
                     .filter(line -> line.endsWith(file.toString()))
                     .findFirst()
                     .orElseThrow();
-            try (RandomAccessFile worker = new RandomAccessFile(maps.resolveSibling("mem").toFile(), "r")) {
+            try (RandomAccessFile worker =
+                    new RandomAccessFile(maps.resolveSibling("mem").toFile(), "r")) {
                 byte[] shown = new byte[content.length];
                 worker.seek(Long.parseLong(first.substring(0, first.indexOf('-')), 16));
                 worker.readFully(shown);

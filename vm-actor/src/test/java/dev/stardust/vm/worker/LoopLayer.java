@@ -1,18 +1,18 @@
 package dev.stardust.vm.worker;
 
-import java.util.List;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.nio.file.StandardCopyOption;
-import dev.stardust.vm.container.ContainerProfile;
-import dev.stardust.chunk.file.Tool;
-import java.util.Arrays;
-import java.util.Random;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.stardust.chunk.file.Tool;
+import dev.stardust.vm.container.ContainerProfile;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
 
 /** A layer file on a read-only loop device, as a container leaves it. */
 record LoopLayer(Path file, String device) implements AutoCloseable {

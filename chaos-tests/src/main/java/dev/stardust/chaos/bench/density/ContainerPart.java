@@ -1,14 +1,14 @@
 package dev.stardust.chaos.bench.density;
 
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chaos.linux.LayerCache;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.Podman;
 import dev.stardust.chaos.bench.ResidentCli;
 import dev.stardust.chaos.bench.Timings;
+import dev.stardust.chaos.linux.LayerCache;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
 import java.io.IOException;
 import java.util.List;
@@ -55,7 +55,8 @@ final class ContainerPart {
     private static void measureSharing(DensityNode node, Report report) throws IOException {
         report.add("## A container and a VM of one image, which run Python and read all files");
         node.serve("vm");
-        node.run(("run -d --runtime container --name container --memory 512MiB debian " + WebServer.COMMAND).split(" "));
+        node.run(
+                ("run -d --runtime container --name container --memory 512MiB debian " + WebServer.COMMAND).split(" "));
         DensityNode.settle(SETTLE_S);
         for (String guest : List.of("vm", "container")) {
             node.run("exec", guest, "sh", "-c", READ_ALL);
@@ -66,7 +67,8 @@ final class ContainerPart {
                 .row("the layer files", mib(cache.layerFileBytes()))
                 .row("the files of the container's mounts", mib(cache.mountBytes()))
                 .row("for comparison, the size of the layers", mib(cache.sizeBytes())));
-        report.add("Copies of the layers in the host's memory: " + Timings.ratio((double) cache.totalBytes(), (double) cache.sizeBytes()) + ".");
+        report.add("Copies of the layers in the host's memory: "
+                + Timings.ratio((double) cache.totalBytes(), (double) cache.sizeBytes()) + ".");
         node.run("rm", "--force", "vm", "container");
     }
 

@@ -58,8 +58,7 @@ final class ContainerLauncher {
         cgroups.removeLeftovers(cgroupPrefix + spec.name());
         List<Path> groups = cgroups.create(cgroupPrefix + spec.name());
         String warning = Cgroups.limit(groups, spec.memoryMib(), spec.cpus().count());
-        ProcessBuilder shim = new ProcessBuilder(
-                        ShimCommand.of(plan, program, programs.resolve(AGENT), groups))
+        ProcessBuilder shim = new ProcessBuilder(ShimCommand.of(plan, program, programs.resolve(AGENT), groups))
                 .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD);
         shim.environment().clear();

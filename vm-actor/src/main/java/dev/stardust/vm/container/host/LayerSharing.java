@@ -1,30 +1,31 @@
 package dev.stardust.vm.container.host;
 
-import dev.stardust.chunk.file.Tool;
-import java.util.ArrayList;
-import dev.stardust.vm.worker.WorkerSettings;
-import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.layout.DataLayout;
-import java.nio.file.Files;
-import java.util.HashSet;
 import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.hypervisor.libc.HostSystem;
-import java.util.HashMap;
+import dev.stardust.chunk.file.Tool;
 import dev.stardust.cluster.background.Background;
-import org.slf4j.LoggerFactory;
-import java.util.List;
-import dev.stardust.vm.driver.DaxWindow;
-import java.nio.file.attribute.FileTime;
-import java.nio.file.Path;
-import java.util.Map;
-import java.util.Set;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.driver.host.DriverContext;
-import org.slf4j.Logger;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.PageCache;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.Optional;
+import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.vm.driver.host.DriverContext;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.worker.WorkerSettings;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Keeps one copy of a mounted layer in the host's memory, by having the shim pass its files to the DAX windows that show
@@ -34,6 +35,8 @@ import java.nio.file.DirectoryStream;
 public final class LayerSharing {
     private static final Logger LOG = LoggerFactory.getLogger(LayerSharing.class);
     private static final long INTERVAL_MS = 1_500;
+    /** Short-lived VMs and the prefetch requests of guests fill a layer file's cache again. */
+    private static final int PASSES_PER_DROP = 10;
     /** The shim's limit. */
     private static final int WINDOWS_PER_CALL = 128;
 
@@ -60,6 +63,7 @@ public final class LayerSharing {
     private final ContainerLauncher launcher;
     private final Lane lane = Background.shared().lane("layer-sharing");
 
+    private long passes;
     private Set<Mount> lastMounts = Set.of();
     private Map<Listener, Window> windows = Map.of();
     private final Map<Mount, Set<Listener>> shared = new HashMap<>();
@@ -94,6 +98,7 @@ public final class LayerSharing {
         lastMounts = mounts;
         windows = mounts.isEmpty() ? Map.of() : windows();
         shared.keySet().retainAll(mounts);
+        boolean drops = ++passes % PASSES_PER_DROP == 0;
         for (Mount mount : lasting) {
             List<Listener> users = windows.keySet().stream()
                     .filter(listener -> known.contains(listener) && layerBytes(listener, mount) > 0)
@@ -108,6 +113,9 @@ public final class LayerSharing {
             for (int i = 0; i < pending.size(); i += WINDOWS_PER_CALL) {
                 share(mount, pending.subList(i, Math.min(pending.size(), i + WINDOWS_PER_CALL)), users.size());
             }
+            if (drops || done == null || !pending.isEmpty()) {
+                PageCache.dropUnmapped(file(mount));
+            }
         }
     }
 
@@ -120,8 +128,10 @@ public final class LayerSharing {
         try (DirectoryStream<Path> devices = Files.newDirectoryStream(Path.of("/sys/block"), "loop*")) {
             for (Path device : devices) {
                 try {
-                    String file = Files.readString(device.resolve("loop/backing_file")).strip();
-                    if (file.startsWith(directory)) {
+                    String file = Files.readString(device.resolve("loop/backing_file"))
+                            .strip();
+                    // The kernel appends " (deleted)" to the name of a pruned file.
+                    if (file.startsWith(directory) && !file.endsWith(")")) {
                         mounts.add(new Mount(
                                 file.substring(directory.length()), Files.readString(device.resolve("diskseq"))));
                     }
@@ -159,7 +169,8 @@ public final class LayerSharing {
         if (files == null) {
             return null;
         }
-        int perProcess = node.hypervisors().preferred(spec) == Hypervisor.QEMU ? 1 : WorkerSettings.DEFAULT_MAX_MACHINES;
+        int perProcess =
+                node.hypervisors().preferred(spec) == Hypervisor.QEMU ? 1 : WorkerSettings.DEFAULT_MAX_MACHINES;
         long mappings = Long.parseLong(
                 Files.readAllLines(Path.of("/proc/sys/vm/max_map_count")).get(0));
         return new Window(files, Math.min(MAX_FILES, mappings / 4 / perProcess));
@@ -178,12 +189,13 @@ public final class LayerSharing {
     private long maxFiles(Listener listener, Mount mount, int users) {
         Window window = windows.get(listener);
         long bytes = layerBytes(listener, mount);
-        return Math.max(1, Math.min(window.maxFiles() * bytes / window.files().sizeBytes(), bytes / PAGE_BYTES / users));
+        return Math.max(
+                1, Math.min(window.maxFiles() * bytes / window.files().sizeBytes(), bytes / PAGE_BYTES / users));
     }
 
     /** A failure costs only memory, and is not retried. */
     private void share(Mount mount, List<Listener> listeners, int users) throws IOException {
-        Path layer = DataLayout.layerFiles(node.data()).resolve(mount.layer()).toAbsolutePath();
+        Path layer = file(mount);
         List<String> command = new ArrayList<>(List.of(launcher.shim().toString(), "--share", layer.toString()));
         for (Listener listener : listeners) {
             command.add(listener.socket().toAbsolutePath().toString());
@@ -198,6 +210,10 @@ public final class LayerSharing {
         if (!problems.isEmpty()) {
             LOG.warn("the host may cache the layer {} twice: {}", layer, problems);
         }
+    }
+
+    private Path file(Mount mount) {
+        return DataLayout.layerFiles(node.data()).resolve(mount.layer()).toAbsolutePath();
     }
 
     void close() {
