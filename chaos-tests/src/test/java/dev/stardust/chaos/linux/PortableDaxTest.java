@@ -106,7 +106,7 @@ class PortableDaxTest {
         awaitOneCopy("dense");
         out("rm --force " + CONTAINER);
         startContainer();
-        out("clone dense --name dense-copy");
+        out("run -d --name dense-copy --host node-1 dense");
         awaitOneCopy("dense-copy");
     }
 

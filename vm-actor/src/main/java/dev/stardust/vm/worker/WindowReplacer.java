@@ -13,9 +13,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets the DAX window of a KVM VM map the files that containers have mounted. Wraps {@code src/memory/replace.c}, which
- * QEMU's preloaded library also uses. Internal: not part of the supported API.
+ * QEMU's preloaded library also uses.
  */
-public final class WindowReplacer {
+final class WindowReplacer {
     private static final Logger LOG = LoggerFactory.getLogger(WindowReplacer.class);
 
     /** {@code replace.h}; public only because jnr-ffi implements it from another class loader. */
