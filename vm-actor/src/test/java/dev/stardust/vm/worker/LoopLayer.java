@@ -21,8 +21,9 @@ record LoopLayer(Path file, String device) implements AutoCloseable {
         assumeTrue(
                 "root".equals(System.getProperty("user.name"))
                         && Files.readString(Path.of("/proc/filesystems")).contains("\terofs\n")
+                        && Files.exists(Path.of("/usr/bin/mkfs.erofs"))
                         && Files.exists(Path.of("/dev/loop-control")),
-                "not run here: mounting a layer needs root, erofs and loop devices");
+                "not run here: mounting a layer needs root, erofs, erofs-utils and loop devices");
         byte[] content = new byte[300_001];
         new Random(1).nextBytes(content);
         Path tree = Files.createDirectory(scratch.resolve("tree"));
