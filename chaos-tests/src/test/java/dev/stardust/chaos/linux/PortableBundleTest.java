@@ -84,11 +84,12 @@ class PortableBundleTest {
     void runningVmResumesInAnotherClusterWithANewIdentity() throws Exception {
         String file = folder.resolve("shop.smolmachine").toString();
         String key = folder.resolve("alice").toString();
-        String port = PortableNodes.freePort() + ":80";
+        int hostPort = PortableNodes.freePort();
+        String port = hostPort + ":80";
         pair.run("-d", "--memory", "128MiB", "-p", port, "--name", "shop", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.awaitReady("shop");
-        pair.shell("shop", "echo goods >/root/state");
+        pair.shell("shop", "echo goods | tee /root/state >/var/www/index.html; httpd -h /var/www");
         int counted = Integer.parseInt(pair.shell("shop", "until [ -e /run/count ]; do sleep 0.1; done; cat /run/count")
                 .strip());
         here("bundle", "keygen", key).ok();
@@ -117,16 +118,25 @@ class PortableBundleTest {
         String id = "cat /etc/machine-id";
         String once = shellThere("branch", id);
         assertNotEquals(pair.shell("shop", id), once);
-        there("rm", "--force", "branch").ok();
+
+        // The original VM belongs to another cluster, so its port is like that of any program on the host.
+        Cli.Answer busy = there("run", "--apply-declared", file, "--name", "rival");
+        assertTrue(busy.code() != 0 && busy.err().contains("port " + hostPort), busy::toString);
+        there("rm", "--force", "rival").ok();
+        pair.remove("shop");
 
         // The node does not read again the parts of this file that it already has.
         byte[] bytes = Files.readAllBytes(Path.of(file));
         bytes[bytes.length / 10] ^= 1;
         Files.write(Path.of(file), bytes);
-        there("run", file, "--name", "branch").ok();
+        List<String> suggested = run.err().lines().filter(line -> line.startsWith("  stardust ")).toList();
+        assertEquals(2, suggested.size(), run::toString);
+        for (String command : suggested) {
+            there(command.substring("  stardust ".length()).split(" ")).ok();
+        }
         assertNotEquals(once, shellThere("branch", id), "a new VM with the same name must get a new machine id");
+        assertEquals("goods\n", Page.get(hostPort));
         there("rm", "--force", "branch").ok();
-        pair.remove("shop");
     }
 
     @Test

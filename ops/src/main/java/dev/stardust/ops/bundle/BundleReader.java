@@ -61,7 +61,7 @@ public final class BundleReader {
                                 file.signer(),
                                 known == null ? null : known.name(),
                                 vm.vm().name(),
-                                notes(vm, picture));
+                                notes(vm, picture), Bundles.Declared.of(vm));
                     }
                 }));
     }
@@ -74,7 +74,7 @@ public final class BundleReader {
         }
         if (vm.wants() != null) {
             notes.add("the VM originally ran with " + vm.wants().options()
-                    + "; here it gets only the options that you pass");
+                    + "; a bundle gets ports and host directories only on request");
         }
         return notes;
     }
@@ -203,7 +203,7 @@ public final class BundleReader {
                     ErrorCode.USAGE,
                     vm.secrets().isEmpty()
                             ? "VM " + vm.vm().name() + " takes no secrets: leave out --secret"
-                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets())
+                            : "VM " + vm.vm().name() + " takes the secrets " + Names.printable(String.join(", ", vm.secrets()))
                                     + ": pass each with --secret NAME=FILE, where FILE is on the VM's host");
         }
         return vm.withSecrets(given);

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import java.util.List;
+import dev.stardust.ops.resource.Bundles;
 import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.PackedVm;
@@ -61,6 +63,10 @@ final class BundleCommand {
             }
         }
 
+        String file() {
+            return file;
+        }
+
         static String words(BundleFile bundle, Signer signer) {
             return !bundle.isSigned()
                     ? "nobody"
@@ -81,9 +87,9 @@ final class BundleCommand {
         int read(BundleFile bundle, BundleContents contents, Signer signer, PrintWriter out) throws IOException {
             PackedVm packed = contents.vm();
             if (json) {
-                out.println(ApiClient.JSON
+                out.println(Printable.ofJson(ApiClient.JSON
                         .readTree(packed.withoutRegionsKey().json())
-                        .toPrettyString());
+                        .toPrettyString()));
                 return 0;
             }
             out.println("vm          " + packed.name());
@@ -93,6 +99,7 @@ final class BundleCommand {
                     + (packed.secrets().isEmpty() ? "none" : Printable.of(String.join(", ", packed.secrets()))));
             if (packed.wants() != null) {
                 out.println("ran with    " + Printable.of(packed.wants().options()));
+                out.println("run with    " + new BundleDeclarations(Bundles.Declared.of(packed), List.of(), List.of()).command(List.of(file())));
             }
             out.println("chunks      " + contents.count() + ", " + Units.bytes(contents.rawBytes()) + " unpacked");
             out.println("encrypted   " + (bundle.isEncrypted() ? "yes" : "no"));

@@ -37,6 +37,11 @@ final class BundleRun {
 
     private int seenRunning;
 
+    /** The root hash of the bundle whose declarations were read locally, or null. */
+    private String declaringRoot;
+
+    private Bundles.Declared reported;
+
     /** Whether the argument names a bundle. A URL may end in a query string. */
     static boolean isNamedBy(String word) {
         return word.endsWith(SUFFIX) || (word.contains(SUFFIX + "?") && BundleFile.isOnWeb(word));
@@ -99,6 +104,10 @@ final class BundleRun {
         Function<String, A> ask = path -> {
             Bundles.File at = new Bundles.File(path, hasRegions ? sealedKey(client) : key);
             Checked checked = client.ask(Bundles.CHECK, at);
+            if (declaringRoot != null && !declaringRoot.equals(checked.root())) {
+                throw new CliException(CliException.CONFLICT, shown + " has changed since it was checked: try again");
+            }
+            reported = checked.declared();
             printSigner(shown, checked);
             return use.apply(at, checked);
         };
@@ -154,6 +163,23 @@ final class BundleRun {
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, e.getMessage());
         }
+    }
+
+    /** Reads what the bundle declares, without a node, because older nodes do not report it. */
+    Optional<Bundles.Declared> readDeclared(String file) {
+        openLocally(file);
+        try (BundleFile bundle = open(file)) {
+            declaringRoot = bundle.root();
+            return Optional.ofNullable(Bundles.Declared.of(
+                    bundle.contents(key == null ? null : BundleKey.ofHex(key)).vm()));
+        } catch (IOException e) {
+            throw new CliException(CliException.REFUSED, e.getMessage());
+        }
+    }
+
+    /** Returns the declarations that the node has reported during {@link #run}. An older node has only a note on them. */
+    Optional<Bundles.Declared> reportedDeclared() {
+        return Optional.ofNullable(reported);
     }
 
     /** Opens a bundle by the path or URL that the user typed. */

@@ -28,7 +28,8 @@ final class GuestCommandArguments {
             "--dedup",
             "--durability",
             "--network-alias",
-            "--egress");
+            "--egress",
+            BundleDeclarations.OPTION);
 
     private GuestCommandArguments() {}
 

@@ -55,7 +55,7 @@ final class HelpLayout {
                     "Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry --secure-boot"),
             new Group(
                     "Snapshot and bundle options",
-                    "--from --save-base --save-when --alone --trusted-only --password-file"));
+                    "--from --save-base --save-when --alone --apply-declared --trusted-only --password-file"));
 
     private HelpLayout() {}
 

@@ -94,7 +94,9 @@ final class ImageOptions {
         if (remove) {
             vm.put("remove", true);
         }
-        addVolumesTo(vm);
+        if (!volumes.isEmpty()) {
+            vm.put("volumes", mounts());
+        }
         command.addTo(vm);
         if (command.terminal()) {
             vm.put("tty", true);
@@ -104,10 +106,9 @@ final class ImageOptions {
         }
     }
 
-    void addVolumesTo(Map<String, Object> vm) {
-        if (!volumes.isEmpty()) {
-            vm.put("volumes", volumes.stream().map(VolumeMountOption::parse).toList());
-        }
+    /** Returns the values of {@code -v} as entries of {@code volumes}. */
+    List<Map<String, Object>> mounts() {
+        return volumes.stream().map(VolumeMountOption::parse).toList();
     }
 
     private static void addSecret(String text, Map<String, String> into) {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.vm.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -60,6 +61,19 @@ final class NetworkOptions {
             fields.put("egress", egress.contains("none") ? "none" : egress);
         }
         return fields;
+    }
+
+    /** Returns the ports of {@code -p} and of {@code --net nat:PORTS}. */
+    List<PublishedPort> published() {
+        return networks(networks, ports, false).stream()
+                .flatMap(network -> ((List<?>) network.getOrDefault("ports", List.of())).stream())
+                .flatMap(port -> PublishedPort.parse(port.toString()).stream())
+                .toList();
+    }
+
+    /** Adds ports as if they had been given with {@code -p}. */
+    void publish(List<String> more) {
+        ports = Stream.concat(ports.stream(), more.stream()).toList();
     }
 
     /** Without {@code --net}, leaves the type of the interface to the node, because a token may not allow NAT. */

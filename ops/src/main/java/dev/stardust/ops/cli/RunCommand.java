@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.resource.Bundles;
 import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
@@ -37,7 +38,8 @@ import picocli.CommandLine.Spec;
             "stardust run -d --name web -p 8080:80 -v site:/var/www busybox httpd -f -h /var/www",
             "stardust run -d --name db --net cluster:shop postgres",
             "stardust run --name web-2 --from web-1",
-            "stardust run web.smolmachine"
+            "stardust run web.smolmachine",
+            "stardust run --apply-declared -v ./site:/var/www web.smolmachine"
         })
 final class RunCommand implements Callable<Integer> {
     /** The minimum that installers and live systems need. */
@@ -201,6 +203,11 @@ final class RunCommand implements Callable<Integer> {
     private boolean alone;
 
     @Option(
+            names = BundleDeclarations.OPTION,
+            description = "Publish the ports that a bundle declares, and require -v DIR:/path for each host directory that it declares. -p and -v take precedence (default: apply nothing). Must come before IMAGE.")
+    private boolean applyDeclared;
+
+    @Option(
             names = "--restart",
             paramLabel = "POLICY",
             description = "Set the restart policy: never, on-failure[:N], unless-stopped or always (default: never)."
@@ -290,8 +297,8 @@ final class RunCommand implements Callable<Integer> {
                             + ": rename the file");
         }
         bundle.requireNone(isPublishedImage());
-        if (alone) {
-            throw new CliException(CliException.USAGE, "--alone applies only to a " + BundleRun.SUFFIX + " bundle");
+        if (alone || applyDeclared) {
+            throw new CliException(CliException.USAGE, (alone ? "--alone" : BundleDeclarations.OPTION) + " applies only to a " + BundleRun.SUFFIX + " bundle");
         }
         if (word != null && !word.endsWith(".iso")) {
             return runImage();
@@ -347,6 +354,11 @@ final class RunCommand implements Callable<Integer> {
 
     private int runBundle() throws IOException {
         CliContext.current().requirePlainJvm();
+        if (command.contains(BundleDeclarations.OPTION)) {
+            throw new CliException(
+                    CliException.USAGE,
+                    BundleDeclarations.OPTION + " must come before the bundle: move it directly after 'stardust run'");
+        }
         if (kernel != null
                 || initrd != null
                 || base != null
@@ -370,15 +382,30 @@ final class RunCommand implements Callable<Integer> {
                     "the bundle " + word + " already defines its memory: omit --persistent-memory and --secure-boot");
         }
         ofImage.requireNoneBut(true);
+        List<Map<String, Object>> mounts = ofImage.mounts();
+        BundleRunReport report = new BundleRunReport(spec, node);
+        if (applyDeclared) {
+            BundleDeclarations declared = new BundleDeclarations(
+                    bundle.readDeclared(word).orElse(new Bundles.Declared(List.of(), List.of())), network.published(), mounts);
+            report.applied(declared.apply(report.typed()));
+            network.publish(declared.ports());
+        }
         Map<String, Object> vm = common(false);
-
-        ofImage.addVolumesTo(vm);
+        if (!mounts.isEmpty()) {
+            vm.put("volumes", mounts);
+        }
+        boolean temporary = alone || !node.isKnown();
         Consumer<ApiClient> start = client -> {
             HostDirectoryPlacement.choose(client, vm);
             network.addDisconnected(client, vm);
-            print(bundle.run(client, word, vm, ofImage.secrets()));
+            Plan started = bundle.run(client, word, vm, ofImage.secrets());
+            print(started);
+            bundle.reportedDeclared()
+                    .map(declared -> new BundleDeclarations(declared, network.published(), mounts))
+                    .filter(declared -> !declared.areCovered())
+                    .ifPresent(declared -> report.notApplied(client, declared, started, temporary));
         };
-        if (alone || !node.isKnown()) {
+        if (temporary) {
             bundle.openLocally(word);
             new EphemeralNode(spec.commandLine().getErr()).serve(start);
         } else {

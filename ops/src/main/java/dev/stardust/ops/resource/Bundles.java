@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.vm.bundle.PackedVm;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +32,7 @@ public final class Bundles {
                     "/bundles/check",
                     File.class,
                     Checked.class,
-                    "Return the signer of a bundle file and the name of the VM in it.")
+                    "Return the signer of a bundle file, the name of its VM, and the ports and host directories that it declares.")
             .withoutAudit()
             .forOperators();
     public static final Operation<Run, Deployments.Plan> RUN = Operation.post(
@@ -99,8 +100,42 @@ public final class Bundles {
      * @param known the name under which this node trusts the signer, or missing
      * @param vm the VM's name
      * @param notes how the VM will behave differently in this cluster
+     * @param declared the ports and host directories of the original VM; missing if it had none
      */
-    public record Checked(String root, String signer, String known, String vm, List<String> notes) {}
+    public record Checked(String root, String signer, String known, String vm, List<String> notes, Declared declared) {
+        /** Creates the result for a bundle that declares nothing. */
+        public Checked(String root, String signer, String known, String vm, List<String> notes) {
+            this(root, signer, known, vm, notes, null);
+        }
+    }
+
+    /**
+     * The ports and host directories that a bundle declares. The VM gets only those that a {@link Run} request lists.
+     * Internal: not part of the supported API.
+     *
+     * @param ports the published ports, such as 8080:80
+     * @param directories the mount points of host directories; a bundle has no host paths
+     */
+    public record Declared(List<String> ports, List<Directory> directories) {
+        /** Returns the declarations of a bundle, or null if it has none. */
+        public static Declared of(PackedVm vm) {
+            return vm.wants() == null
+                    ? null
+                    : new Declared(
+                            vm.wants().published().stream().map(Object::toString).toList(),
+                            vm.wants().folders().stream()
+                                    .map(path -> new Directory(path.replaceFirst(":ro\\z", ""), path.endsWith(":ro")))
+                                    .toList());
+        }
+    }
+
+    /**
+     * A host directory that a bundle declares. Internal: not part of the supported API.
+     *
+     * @param path the mount point in the guest, as the bundle's author wrote it
+     * @param readOnly whether the original VM could only read the directory
+     */
+    public record Directory(String path, boolean readOnly) {}
 
     /**
      * A request to start a VM from a bundle file.

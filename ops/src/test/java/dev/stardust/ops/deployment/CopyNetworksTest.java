@@ -179,6 +179,16 @@ class CopyNetworksTest {
     }
 
     @Test
+    void aBundleDeclaresThatAPortWasLimitedToItsHostOrToLoopback() throws BundleException {
+        ResolvedSpec vm = saved("networks: [{type: cluster, name: n}, {type: nat, ports: ['84:4']}],"
+                + " ports: ['81:1', '82:2/udp,mode=host', '127.0.0.2:83:3']");
+
+        assertEquals(
+                "-p 81:1 -p 82:2/udp,mode=host -p 127.0.0.1:83:3 -p 84:4,mode=host",
+                PackedVm.ofJson(PackedVm.of(vm, "", true).json(), "f").wants().options());
+    }
+
+    @Test
     void aBundlesNameDoesNotJoinAnExistingNetwork() throws BundleException {
         VmEntry member = new VmEntry(WEB, "", "", null, null);
         List<Op> ops =

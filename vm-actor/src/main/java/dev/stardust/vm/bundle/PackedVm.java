@@ -1,5 +1,6 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.vm.spec.VmLimits;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -82,45 +83,80 @@ public record PackedVm(
     private static final long MAX_SEQUENCE = 1L << 32;
 
     /**
-     * The ports and host directories that the VM used. They are only suggested to the user, never granted
-     * automatically.
+     * The ports and host directories that the bundle declares. They apply only if the user asks for that.
      *
-     * @param ports the published ports; a host address is kept only if it is loopback
+     * @param ports the published ports; a host address is kept only as 127.0.0.1, if it is loopback
      * @param folders the guest mount points of host directories, with the suffix {@code :ro} if read-only
+     * @param hostMode the {@link PublishedPort#key keys} of the ports that answered only on the VM's host, although the
+     *     VM was on a cluster network
      */
-    public record Wants(List<PortForward> ports, List<String> folders) {
+    public record Wants(
+            List<PortForward> ports,
+            List<String> folders,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> hostMode) {
+        /** Stands for the host path that the user must name. Internal: not part of the supported API. */
+        public static final String HOST_PATH = "/HOST/DIRECTORY";
+
+        /** More than all interfaces of a VM can publish. */
+        private static final int MAX_PORTS = 512;
+
+        private static final int MAX_SHOWN_PORTS = 16;
+
         public Wants {
             ports = ports.stream()
                     .map(port -> new PortForward(
-                            port.hostPort(),
-                            port.guestPort(),
-                            "127.0.0.1".equals(port.address()) ? port.address() : null,
-                            port.protocol()))
+                            port.hostPort(), port.guestPort(), port.onlyLoopback() ? "127.0.0.1" : null, port.protocol()))
                     .toList();
             folders = List.copyOf(folders);
-            require(folders.stream().allMatch(path -> VolumeMount.wrongPath(path.replaceFirst(":ro$", ""))
-                    .isEmpty()));
+            hostMode = hostMode == null ? List.of() : List.copyOf(hostMode);
+            require(ports.size() <= MAX_PORTS && hostMode.size() <= MAX_PORTS && folders.size() <= VmLimits.MAX_MOUNTS);
+            List<String> paths = folders.stream().map(path -> path.replaceFirst(":ro\\z", "")).toList();
+            require(paths.stream().allMatch(path -> VolumeMount.wrongPath(path).isEmpty()));
+            require(Set.copyOf(paths).size() == paths.size());
+        }
+
+        /** Declares no port in host mode. */
+        public Wants(List<PortForward> ports, List<String> folders) {
+            this(ports, folders, null);
         }
 
         private static Wants of(ResolvedSpec vm) {
             List<String> folders = vm.extras().folders().stream()
                     .map(folder -> folder.path() + (folder.readOnly() ? ":ro" : ""))
                     .toList();
-            List<PortForward> ports = Stream.concat(
-                            vm.clusterInterface().stream()
-                                    .flatMap(cluster -> cluster.ports().stream())
-                                    .map(PublishedPort::port),
-                            vm.hostPorts().stream())
+            List<PublishedPort> ports = Stream.concat(
+                            vm.clusterInterface().stream().flatMap(cluster -> cluster.ports().stream()),
+                            vm.hostPorts().stream()
+                                    .map(port -> new PublishedPort(port, vm.clusterInterface().isPresent())))
                     .toList();
-            return folders.isEmpty() && ports.isEmpty() ? null : new Wants(ports, folders);
+            return folders.isEmpty() && ports.isEmpty()
+                    ? null
+                    : new Wants(
+                            ports.stream().map(PublishedPort::port).toList(),
+                            folders,
+                            ports.stream().filter(PublishedPort::hostMode).map(PublishedPort::key).toList());
         }
 
-        /** Returns the {@code run} options that provide these resources. */
+        /** Returns the ports with their modes. Internal: not part of the supported API. */
+        public List<PublishedPort> published() {
+            return ports.stream()
+                    .map(port -> new PublishedPort(port, hostMode.contains(PublishedPort.key(port))))
+                    .toList();
+        }
+
+        /** Returns the {@code run} options that provide these resources, for display. */
         public String options() {
+            int omitted = ports.size() - MAX_SHOWN_PORTS;
             return Stream.concat(
-                            ports.stream().map(port -> "-p " + port),
-                            folders.stream().map(path -> "-v FOLDER:" + path))
-                    .collect(Collectors.joining(" "));
+                                    published().stream().limit(MAX_SHOWN_PORTS).map(port -> "-p " + port),
+                                    folders.stream().map(path -> "-v " + HOST_PATH + ":" + quoted(path)))
+                            .collect(Collectors.joining(" "))
+                    + (omitted > 0 ? " and " + counted(omitted, "more port") : "");
+        }
+
+        /** The user may copy the text into a shell. */
+        private static String quoted(String path) {
+            return path.matches("[\\w/.:-]+") ? path : "'" + path.replace("'", "'\\''") + "'";
         }
     }
 
@@ -357,7 +393,12 @@ public record PackedVm(
             known.validate();
             said.validateRegions();
             said.validatePolicy();
-            return new PackedVm(known.made(), known.vm(), said.wants(), said.regionsKey(), said.policy());
+            Wants wants = said.wants();
+            if (wants != null && known.hasMemory()) { // A resumed guest cannot mount a host directory.
+                wants = new Wants(wants.ports(), List.of(), wants.hostMode());
+            }
+            boolean none = wants == null || (wants.ports().isEmpty() && wants.folders().isEmpty());
+            return new PackedVm(known.made(), known.vm(), none ? null : wants, said.regionsKey(), said.policy());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
                     "the VM description in " + file

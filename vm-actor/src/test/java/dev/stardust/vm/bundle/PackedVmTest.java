@@ -1,5 +1,8 @@
 package dev.stardust.vm.bundle;
 
+import java.util.Collections;
+import dev.stardust.vm.network.PortForward;
+import java.util.stream.IntStream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -117,6 +120,49 @@ class PackedVmTest {
                         BundleException.class, () -> PackedVm.ofJson(json.replace(said, instead), "web.smolmachine"))
                 .getMessage();
         assertTrue(why.contains("was not written by 'stardust pack'"), why);
+    }
+
+    private PackedVm declaring(boolean disksAlone, List<?> ports, List<String> folders) throws BundleException {
+        return PackedVm.ofJson(
+                Json.write(Map.of(
+                        "vm", Json.tree(PackedVm.of(vm, "", disksAlone).vm()),
+                        "wants", Map.of("ports", ports, "folders", folders))),
+                "x");
+    }
+
+    @Test
+    void rejectsDeclarationsThatPackWouldNotWrite() {
+        for (List<String> folders : List.of(
+                List.of("/data/../etc"),
+                List.of("data"),
+                List.of("/proc/1:ro"),
+                List.of("/data\u001b[2J"),
+                List.of("/data:ro\n"),
+                List.of("/" + "x".repeat(1024)),
+                List.of("/data", "/data:ro"),
+                IntStream.range(0, 9).mapToObj(i -> "/" + i).toList())) {
+            assertThrows(BundleException.class, () -> declaring(true, List.of(), folders), folders::toString);
+        }
+        for (List<?> ports : List.of(
+                List.of(Map.of("hostPort", 0, "guestPort", 80)),
+                List.of(Map.of("hostPort", 80, "guestPort", 80, "protocol", "\u001b[2J")),
+                Collections.nCopies(513, new PortForward(80, 80)))) {
+            assertThrows(BundleException.class, () -> declaring(true, ports, List.of()));
+        }
+    }
+
+    @Test
+    void declarationsAreShownShortenedAndQuoted() throws BundleException {
+        assertEquals(
+                "-p 80:80 ".repeat(16) + "-v /HOST/DIRECTORY:'/$(id):ro' and 496 more ports",
+                declaring(true, Collections.nCopies(512, new PortForward(80, 80, "192.0.2.1", null)), List.of("/$(id):ro"))
+                        .wants()
+                        .options());
+    }
+
+    @Test
+    void bundleWithMemoryDeclaresNoHostDirectory() throws BundleException {
+        assertNull(declaring(false, List.of(), List.of("/data")).wants());
     }
 
     @Test
