@@ -19,13 +19,9 @@ import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
  * tar is unpacked into a temporary file.
  */
 final class ArchiveFiles implements AutoCloseable {
-    /** The top-level names in OCI layouts and in archives that docker, podman and skopeo save. */
-    private static final Pattern IN_AN_IMAGE = Pattern.compile(
-            "(oci-layout|index\\.json|manifest\\.json|repositories|blobs|(sha256:)?[0-9a-f]{64}(\\.json|\\.tar|\\.tar\\.gz)?)(/.*)?");
-
     private static final Pattern IMAGE_INDEX = Pattern.compile("index\\.json|manifest\\.json");
     private static final int MAX_FILES = 100_000;
-    private static final int MAX_JSON_BYTES = 4 << 20;
+    static final int MAX_JSON_BYTES = 4 << 20;
 
     /** The directory of the files; null if they are in a tar. */
     private final Path folder;
@@ -39,18 +35,6 @@ final class ArchiveFiles implements AutoCloseable {
     private ArchiveFiles(Path folder, Spool spool) {
         this.folder = folder;
         this.spool = spool;
-    }
-
-    /** Returns whether a tar's first entry indicates a container image and not a plain file tree. */
-    static boolean isOfImage(InputStream tar) throws IOException {
-        TarArchiveInputStream in = new TarArchiveInputStream(tar, StandardCharsets.ISO_8859_1.name());
-        for (TarArchiveEntry e = in.getNextEntry(); e != null; e = in.getNextEntry()) {
-            String path = MergedTree.normal(FileNames.ofLatin1(e.getName()));
-            if (!path.isEmpty()) {
-                return IN_AN_IMAGE.matcher(path).matches();
-            }
-        }
-        return false;
     }
 
     static ArchiveFiles ofFolder(Path folder) {

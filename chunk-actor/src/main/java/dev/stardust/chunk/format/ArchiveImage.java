@@ -26,10 +26,14 @@ public final class ArchiveImage {
         if (Files.isDirectory(path)) {
             return Files.isRegularFile(path.resolve("oci-layout"));
         }
-        byte[] block;
         try (InputStream file = Files.newInputStream(path)) {
-            block = beginning(file);
+            return isTar(file);
         }
+    }
+
+    /** Returns whether the stream starts like a tar, compressed or not. Leaves it open. */
+    static boolean isTar(InputStream file) {
+        byte[] block = beginning(file);
         return block.length == BLOCK_BYTES
                 && new String(block, MAGIC_AT, MAGIC.length(), StandardCharsets.ISO_8859_1).equals(MAGIC);
     }
@@ -93,7 +97,7 @@ public final class ArchiveImage {
 
     static boolean isOfImage(Path archive) throws IOException {
         try (InputStream tar = open(archive)) {
-            return ArchiveFiles.isOfImage(tar);
+            return ImageArchiveDetector.isOfImage(tar);
         } catch (IllegalArgumentException | IOException e) {
             throw new BadArchiveException(archive + " is damaged at its beginning: " + e.getMessage(), e);
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.format;
 
+import java.nio.ByteBuffer;
 import static dev.stardust.chunk.format.Ext4Inspector.output;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -223,6 +224,44 @@ class ArchiveImageTest {
     void layersOfADockerArchiveAreApplied() throws Exception {
         make(write("docker.tar", TestOci.dockerArchive(layers())));
         assertLayersAreApplied();
+    }
+
+    @Test
+    void containerImageIsRecognizedWhateverItsFirstEntry() throws Exception {
+        byte[] large = new TestTar().file("large", 0644, 0, 0, new byte[5 << 20]).bytes();
+        byte[] docker = TestOci.dockerArchive(layers());
+        for (String first : List.of("._manifest.json", "config.json", "layers/0/layer.tar")) {
+            byte[] archive = after(first, first.endsWith(".tar") ? large : BINARY, docker);
+            for (Path file : List.of(write("docker.tar", archive), write("docker.tgz", TestOci.gzip(archive)))) {
+                assertTrue(LayeredImport.accepts(file), first);
+            }
+        }
+        make(dir.resolve("docker.tgz"));
+        assertLayersAreApplied();
+
+        TestOci.layout(dir.resolve("layout"), layers());
+        output("tar", "-cf", dir.resolve("oci.tar").toString(), "-C", dir.resolve("layout").toString(), ".");
+        assertTrue(LayeredImport.accepts(write("oci.tar", after("README", BINARY, Files.readAllBytes(dir.resolve("oci.tar"))))));
+    }
+
+    @Test
+    void fileTreeWithAManifestIsNoContainerImage() throws Exception {
+        for (String manifest : List.of("{\"name\": \"a web app\"}", "[{\"Layers\": []}]", "no JSON", "")) {
+            byte[] site = new TestTar().file("index.html", "x").file("manifest.json", manifest).bytes();
+            assertFalse(LayeredImport.accepts(write("site.tar", site)), manifest);
+        }
+        byte[] docker = TestOci.dockerArchive(layers());
+        assertFalse(LayeredImport.accepts(write("root.tar", after("etc/hostname", BINARY, docker))));
+        assertFalse(LayeredImport.accepts(write("data.tar", after("data.bin", new byte[5 << 20], docker))));
+    }
+
+    /** Returns the tar with one more file at its beginning. */
+    private static byte[] after(String name, byte[] content, byte[] tar) {
+        int length = 512 + (content.length + 511) / 512 * 512;
+        return ByteBuffer.allocate(length + tar.length)
+                .put(new TestTar().file(name, 0644, 0, 0, content).bytes(), 0, length)
+                .put(tar)
+                .array();
     }
 
     @Test

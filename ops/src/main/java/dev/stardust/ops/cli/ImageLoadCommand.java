@@ -96,7 +96,7 @@ final class ImageLoadCommand implements Callable<Integer> {
         try (InputStream in = Files.newInputStream(archive);
                 CheckedTar tar = new CheckedTar(Compressed.unpacked(in), StandardCharsets.UTF_8)) {
             for (TarArchiveEntry entry = tar.getNextEntry(); entry != null; entry = tar.getNextEntry()) {
-                if (entry.getName().equals(MANIFEST)) {
+                if (entry.getName().equals(MANIFEST) || entry.getName().equals("./" + MANIFEST)) {
                     JsonNode value = ApiClient.JSON.readTree(tar.readAllBytes()).at("/0/" + field);
                     return Optional.of(value.asText()).filter(text -> !text.isEmpty());
                 }
