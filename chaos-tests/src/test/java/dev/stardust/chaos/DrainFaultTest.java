@@ -32,6 +32,7 @@ class DrainFaultTest {
 
             LocalCluster.killHost(cluster.nodes().member("node-3"));
             operator.await("/vms/web", "reason", "is dead");
+            operator.type("exec web true").refused(125, "its host node-3 is dead. Start that host again");
             cluster.api().post("/nodes/node-2/labels", ssd);
             operator.await("/vms/web", "state", "running");
             assertEquals("node-2", operator.of("web", "host"));

@@ -79,6 +79,10 @@ class PortableSshTest {
             pair.cli().run("kill", "box").ok();
             assertDisconnected(master.await(), "stardust: ");
             forwarder.await().refused(6, "cannot connect to localhost:9: Connection refused");
+            assertDisconnected(user.run("\"$STARDUST\" ssh box true"), "Run 'stardust start box'");
+            // With ControlPersist, ssh discards the proxy's standard error.
+            Answer persistent = user.run("ssh -o ControlMaster=auto -o ControlPersist=1 box.stardust true");
+            assertTrue(persistent.err().contains("stardust: VM box is not running"), persistent::toString);
         } finally {
             pair.remove("box");
         }
@@ -93,7 +97,7 @@ class PortableSshTest {
             pair.cli().run("cluster", "secure").ok();
             start(pair, "shop-1");
             for (Map.Entry<String, String> refusal : Map.of(
-                            "viewer --role viewer", "needs the role operator",
+                            "viewer --role viewer", "but this action needs the role operator. Ask an administrator",
                             "other --role operator --prefix other", "limited to names that start with 'other'")
                     .entrySet()) {
                 try (SshUser user = withToken(pair, directory, refusal.getKey())) {
@@ -133,7 +137,7 @@ class PortableSshTest {
 
     private static void assertDisconnected(Answer ssh, String reason) {
         assertEquals(255, ssh.code(), ssh::toString);
-        assertTrue(ssh.err().matches("(?s)Received disconnect .*: stardust: .*"), ssh::toString);
+        assertTrue(ssh.err().startsWith("stardust: ") && !ssh.err().contains("Received disconnect"), ssh::toString);
         assertTrue(ssh.err().contains(reason), ssh::toString);
     }
 

@@ -69,6 +69,14 @@ public final class HostDirectory implements HostVerdicts {
                 .orElse(WireVersion.CURRENT);
     }
 
+    /** Returns a host's name for messages, or its id if the host is unknown. */
+    String name(String hostId) {
+        return registry.now()
+                .get(HOSTS + hostId)
+                .map(host -> read(host).path("name").asText(hostId))
+                .orElse(hostId);
+    }
+
     /** Returns the host whose actor system has this address. A live host takes precedence over a dead one. */
     public Optional<String> hostAt(Address artery) {
         return idAt(HOSTS, artery);

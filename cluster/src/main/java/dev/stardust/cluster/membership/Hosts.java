@@ -79,9 +79,9 @@ public final class Hosts {
                         // it shuts down.
                         boolean waited = System.nanoTime() - askedNs > timeout.toNanos() / 2;
                         String how = waited
-                                ? " did not respond within " + timeout.toSeconds() + " s: "
+                                ? " did not respond within " + timeout.toSeconds() + " s (see 'stardust node ls'): "
                                 : " cannot be reached (see 'stardust node ls'): ";
-                        throw new ClusterException(ErrorCode.TIMEOUT, "host " + hostId + how + what);
+                        throw new ClusterException(ErrorCode.TIMEOUT, "host " + directory.name(hostId) + how + what);
                     }
                     throw new ClusterException(ErrorCode.INTERNAL, what + ": " + Causes.text(failure));
                 });

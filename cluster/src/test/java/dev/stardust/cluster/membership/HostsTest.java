@@ -1,5 +1,6 @@
 package dev.stardust.cluster.membership;
 
+import dev.stardust.cluster.registry.Op;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -67,6 +68,18 @@ final class HostsTest {
                 ErrorCode.TIMEOUT,
                 "host b cannot be reached",
                 hosts.<String, String>ask("b", "host", Duration.ofMinutes(1), "greeting", replyTo -> "hello")
+                        .toCompletableFuture());
+    }
+
+    @Test
+    void silentHostIsReportedByItsName() {
+        String entry = registry.now().get(HostDirectory.HOSTS + "a").orElseThrow().value();
+        TalkingNode.commit(registry, new Op.Put(HostDirectory.HOSTS + "a", entry.replace("\"a\"", "\"node-1\""), ""));
+
+        assertFails(
+                ErrorCode.TIMEOUT,
+                "host node-1 .*see 'stardust node ls'",
+                hosts.<String, String>ask("a", "host", Duration.ofMillis(1), "greeting", replyTo -> "hello")
                         .toCompletableFuture());
     }
 

@@ -189,8 +189,7 @@ public final class ApiServer implements AutoCloseable {
         Caller caller = operation.equals(Clusters.ENROL) ? Caller.NODE : Objects.requireNonNull(origin.caller());
         if (!caller.role().includes(operation.role())) {
             ClusterException refusal = caller.forbidden(
-                    "has the role " + caller.role().label() + ", but " + operation.method() + " " + operation.path()
-                            + " needs the role " + operation.role().label() + ": ask an administrator");
+                    "has the role " + caller.role().label() + ", but this action needs the role " + operation.role().label() + ". Ask an administrator for a token with that role");
             door.access().refused(origin, refusal.getMessage());
             throw refusal;
         }

@@ -67,9 +67,9 @@ final class SshCommand implements Callable<Integer> {
             System.setProperty("slf4j.internal.verbosity", "WARN");
         }
         SshProxy proxy = new SshProxy(sessions, warning -> {
-            err.println("stardust: " + warning);
+            err.print("stardust: " + warning + "\r\n"); // ssh may have put the terminal in raw mode.
             err.flush();
-        });
+        }, context.ownsProcess() && isStandardErrorVisible());
         // The connection ends when ssh closes the pipe. The terminal's signals also reach the proxy of a shared
         // connection in the background, and ssh sends SIGHUP before the commands have been killed.
         try (SignalTrap signals = new SignalTrap()) {
@@ -82,6 +82,15 @@ final class SshCommand implements Callable<Integer> {
             proxy.serve(context.in(), context.rawOut());
         }
         return 0;
+    }
+
+    /** With ControlPersist, OpenSSH discards the standard error of its proxy. */
+    private static boolean isStandardErrorVisible() {
+        try {
+            return !Files.isSameFile(Path.of("/dev/fd/2"), Path.of("/dev/null"));
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** Uses a file, because options on the command line could not be overridden by the user's. */

@@ -45,7 +45,9 @@ public final class SshProxy {
 
     private final AgentSessions agent;
     private final Consumer<String> warnings;
+    private final boolean warningsVisible;
     private volatile GuestLogin login;
+    private volatile boolean closing;
 
     /** Runs without {@code start}, which would listen on a port and set timeouts for idle connections. */
     private static final class Server extends SshServer {
@@ -90,6 +92,16 @@ public final class SshProxy {
      * @param warnings receives the reason for each forwarded connection that fails
      */
     public SshProxy(AgentSessions agent, Consumer<String> warnings) {
+        this(agent, warnings, false);
+    }
+
+    /**
+     * Creates a proxy for one connection.
+     *
+     * @param warningsVisible whether the user sees the warnings. They then include the reason for a disconnect
+     */
+    public SshProxy(AgentSessions agent, Consumer<String> warnings, boolean warningsVisible) {
+        this.warningsVisible = warningsVisible;
         this.agent = agent;
         this.warnings = warnings;
     }
@@ -119,6 +131,7 @@ public final class SshProxy {
 
     /** Kills the connection's processes in the guest. Thread-safe. */
     public void killCommands() {
+        closing = true;
         if (login != null) {
             login.close();
         }
@@ -168,12 +181,20 @@ public final class SshProxy {
     }
 
     /**
-     * The client prints the message, whereas it may discard this process's standard error. OpenSSH would hide the
-     * message of the reason "by application".
+     * OpenSSH prints the message after "Received disconnect from UNKNOWN port 65535", so that is only the fallback. At
+     * the configured log level, it hides the message of the reason "by application".
      */
-    private static void disconnect(ServerSession session, String message) {
+    private void disconnect(ServerSession session, String message) {
+        if (closing || !session.isOpen()) {
+            return;
+        }
+        if (warningsVisible) {
+            warnings.accept(message);
+        }
         try {
-            session.disconnect(SshConstants.SSH2_DISCONNECT_SERVICE_NOT_AVAILABLE, "stardust: " + message);
+            session.disconnect(
+                    warningsVisible ? SshConstants.SSH2_DISCONNECT_BY_APPLICATION : SshConstants.SSH2_DISCONNECT_SERVICE_NOT_AVAILABLE,
+                    "stardust: " + message);
         } catch (IOException e) {
             session.close(true);
         }

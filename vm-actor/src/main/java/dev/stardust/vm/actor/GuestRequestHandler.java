@@ -170,7 +170,10 @@ final class GuestRequestHandler {
         return HostActor.isExecutingHere(view) || view.in(VmState.STARTING, VmState.SLEEPING, VmState.PAUSED)
                 ? ""
                 : "VM " + vm + " is not running: its state is " + view.state()
-                        + (view.reason().isEmpty() ? "" : " (" + view.reason() + ")");
+                        + (view.reason().isEmpty() ? "" : " (" + view.reason() + ")")
+                        + (view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)
+                                ? ". Run 'stardust start " + vm + "'"
+                                : ". See 'stardust ps'");
     }
 
     private long agentMs(String vm) {

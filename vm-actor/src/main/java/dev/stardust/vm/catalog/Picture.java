@@ -337,7 +337,7 @@ public final class Picture {
                                 + " was stopped. Start that node again");
             case DEAD ->
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "VM " + vm + " is lost: its host " + hostName(host) + " is dead");
+                        ErrorCode.REFUSED, "VM " + vm + " is lost: its host " + hostName(host) + " is dead. Start that host again, or run 'stardust explain " + vm + "' to see whether another host can take the VM");
         }
         return host;
     }
