@@ -12,6 +12,7 @@ final class EnvFile {
     private static final Pattern BLANK = Pattern.compile("[\\s\\h]++|#[^\\n]*+");
     private static final Pattern KEY =
             Pattern.compile("(?:export\\h+)?([\\p{L}\\p{N}_.\\[\\]-]++)\\h*+(?:([=:])\\h*+|(?=\\n))");
+    private static final Pattern HIDDEN_KEY = Pattern.compile("\\r\\h*+(?:export\\h+)?[\\p{L}\\p{N}_.-]++\\h*+=");
     private static final Pattern ESCAPE = Pattern.compile("\\\\(0[0-3][0-7]{2}|[abfnrtv$\"\\\\])");
 
     private final String file;
@@ -48,6 +49,7 @@ final class EnvFile {
         while (position < text.length()) {
             Position at = new Position(file, line, 1);
             if (blank.region(position, text.length()).lookingAt()) {
+                requireOneLine(at, blank.group());
                 advance(blank.end());
             } else if (key.region(position, text.length()).lookingAt()) {
                 advance(key.end());
@@ -71,6 +73,7 @@ final class EnvFile {
         char quote = text.charAt(position);
         if (quote != '"' && quote != '\'') {
             String rest = text.substring(position, text.indexOf('\n', position));
+            requireOneLine(at, rest);
             advance(position + rest.length());
             return expand.apply(rest.split(" #", 2)[0].stripTrailing());
         }
@@ -89,6 +92,14 @@ final class EnvFile {
                 ? quoted.toString()
                 : expand.apply(ESCAPE.matcher(quoted)
                         .replaceAll(escape -> Matcher.quoteReplacement(unescaped(escape.group(1)))));
+    }
+
+    /** Appending to a file with CR line ends would otherwise turn its variables into one comment or value. */
+    private static void requireOneLine(Position at, String line) {
+        if (HIDDEN_KEY.matcher(line).find()) {
+            throw Value.text(at, "")
+                    .error("the file mixes CR and LF line ends, which hides the variables after this line's first CR. Replace each CR with LF, or quote a value that contains a CR");
+        }
     }
 
     private static String unescaped(String code) {

@@ -163,6 +163,14 @@ final class TranslationTest {
                 values(translate("services: {a: {image: a, environment: [A, B]}}")));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"# a comment\rA=one\nB=two\n", "C=three\rexport A=one\nB=two\n"})
+    void anEnvFileWhoseMixedLineEndsHideAVariableIsRefused(String text) throws IOException {
+        write(".env", text);
+
+        assertRefused("services: {a: {image: '${A:?}'}}", ".env:1:1", "mixes CR and LF", "Replace each CR with LF");
+    }
+
     @Test
     void valuesFromVariablesAppearOnlyAsReferences() throws IOException {
         write(".env", "export PASS='hun ter2'\r\nLINES=\"one\r\ntwo\\tthree\" # a comment\r\n");
