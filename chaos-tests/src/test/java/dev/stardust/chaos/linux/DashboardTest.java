@@ -15,12 +15,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 
 /** Operates a cluster of three hosts in Chromium. {@link DashboardShopTest} is the long form. */
 @Tag("linux-portable")
 @Timeout(1200)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DashboardTest {
     private static final String MARKUP = "<img id=injected src=x>";
     private static final String FILE =
@@ -41,33 +49,66 @@ class DashboardTest {
     private Operator admin;
     private DashboardUser user;
     private Browser page;
+    private String link;
+
+    @BeforeAll
+    @Timeout(600)
+    void start() throws Exception {
+        cluster = new DashboardCluster();
+        admin = cluster.admin;
+        user = new DashboardUser(admin.at());
+        page = user.browser;
+        link = user.signIn(admin);
+    }
+
+    @AfterAll
+    void stop() {
+        try {
+            if (user != null) {
+                user.close();
+            }
+        } finally {
+            if (cluster != null) {
+                cluster.close();
+            }
+        }
+    }
+
+    /** Runs first, because the other test kills nodes. */
+    @Test
+    @Order(1)
+    void containerIsNotOfferedALiveMigration() throws Exception {
+        ContainerRequirements.assumeContainers();
+        admin.out("image import --name tiny "
+                + ContainerArchive.write(cluster.nodes.folder().resolve("tiny.tar"), "{}"));
+        try {
+            admin.out("run -d --name crate --memory 64MiB --runtime container tiny sleep 1d");
+            page.await(tile("crate"), "64 MiB");
+            page.type(tile("crate"), "m");
+            dismiss("dialog", "A container cannot migrate live");
+        } finally {
+            admin.out("rm --force crate");
+        }
+    }
 
     @Test
+    @Order(2)
     void runsAnApplicationWithOnlyThePage() throws Exception {
-        try (DashboardCluster started = new DashboardCluster();
-                DashboardUser opened = new DashboardUser(started.admin.at())) {
-            cluster = started;
-            admin = started.admin;
-            user = opened;
-            page = opened.browser;
-            SmallKernel.buildBusybox(cluster.cli());
-            String link = user.signIn(admin);
+        SmallKernel.buildBusybox(cluster.cli());
+        deploy();
+        migrate();
+        updateAndRollBack();
+        assertMarkupStaysText();
+        assertOtherRoles();
+        user.assertNoConsoleErrors();
 
-            deploy();
-            migrate();
-            updateAndRollBack();
-            assertMarkupStaysText();
-            assertOtherRoles();
-            user.assertNoConsoleErrors();
-
-            // These steps cause failed requests, which the console reports.
-            assertErrorsAreMarked();
-            assertOutdatedDialogsChangeNothing();
-            page.click(".account button", "Sign out");
-            page.open(link);
-            page.await(".notice", "already used");
-            assertRelayAndRecovery();
-        }
+        // These steps cause failed requests, which the console reports.
+        assertErrorsAreMarked();
+        assertOutdatedDialogsChangeNothing();
+        page.click(".account button", "Sign out");
+        page.open(link);
+        page.await(".notice", "already used");
+        assertRelayAndRecovery();
     }
 
     private void deploy() {
@@ -167,22 +208,16 @@ class DashboardTest {
     }
 
     private void assertOutdatedDialogsChangeNothing() throws Exception {
-        admin.out("image import --name tiny "
-                + ContainerArchive.write(cluster.nodes.folder().resolve("tiny.tar"), "{}"));
         admin.out("run --name box --memory 32MiB --args rate_mibs=0");
         user.go("vms/box");
         user.press("Remove");
         page.await("dialog", "Remove box");
         admin.out("rm --force box");
-        admin.out("run -d --name box --memory 64MiB --runtime container tiny sleep 1d");
+        admin.out("run --name box --memory 32MiB --args rate_mibs=0");
         page.click("dialog button[type=submit]", "");
         dismiss("dialog .notice, .task", "replaced by a new VM");
         assertEquals("running", admin.of("box", "state"));
 
-        user.go("");
-        page.await(tile("box"), "64 MiB");
-        page.type(tile("box"), "m");
-        dismiss("dialog", "A container cannot migrate live");
 
         user.go("deployments/app/file");
         user.edit("32MiB", "64MiB");
@@ -269,9 +304,9 @@ class DashboardTest {
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
         try {
-            String link = relay.inputReader().readLine();
-            assertTrue(link.startsWith("http://127.0.0.1:") && !link.contains(":" + first.portBase()), link);
-            page.open(link);
+            String relayed = relay.inputReader().readLine();
+            assertTrue(relayed.startsWith("http://127.0.0.1:") && !relayed.contains(":" + first.portBase()), relayed);
+            page.open(relayed);
             page.await(".account", "Live from node-1");
 
             LocalCluster.killNode(cluster.nodes.member("node-2"));
