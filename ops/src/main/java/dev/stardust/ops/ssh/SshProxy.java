@@ -180,21 +180,19 @@ public final class SshProxy {
         }
     }
 
-    /**
-     * OpenSSH prints the message after "Received disconnect from UNKNOWN port 65535", so that is only the fallback. At
-     * the configured log level, it hides the message of the reason "by application".
-     */
+    /** OpenSSH prefixes a disconnect message with "Received disconnect from UNKNOWN", so that is only the fallback. */
     private void disconnect(ServerSession session, String message) {
         if (closing || !session.isOpen()) {
             return;
         }
-        if (warningsVisible) {
-            warnings.accept(message);
-        }
         try {
-            session.disconnect(
-                    warningsVisible ? SshConstants.SSH2_DISCONNECT_BY_APPLICATION : SshConstants.SSH2_DISCONNECT_SERVICE_NOT_AVAILABLE,
-                    "stardust: " + message);
+            if (warningsVisible) {
+                warnings.accept(message);
+                session.getIoSession().shutdownOutputStream();
+                session.close(true);
+            } else {
+                session.disconnect(SshConstants.SSH2_DISCONNECT_SERVICE_NOT_AVAILABLE, "stardust: " + message);
+            }
         } catch (IOException e) {
             session.close(true);
         }
