@@ -4,29 +4,12 @@
 set -euo pipefail
 # shellcheck source=/dev/null
 source "$(dirname "$0")/system.sh"
-: "${checkout:?}" "${work:?}" "${input:?}" "${log:?}"
+: "${here:?}" "${checkout:?}" "${work:?}" "${input:?}" "${log:?}"
 format=$2
 script="/input/walk.sh $format"
-# Workers confine themselves with Landlock and seccomp, and nspawn's default list lacks those calls.
-options=(--register=no --link-journal=no --console=read-only --machine="stardust-$$" --bind="$log:/input/log"
-  --system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self seccomp')
-[[ ! -e /dev/kvm || ${STARDUST_HYPERVISOR:-} == qemu ]] || options+=(--bind=/dev/kvm)
-cgroups=()
-if [ ! -d /run/systemd/system ]; then
-  # No systemd creates a scope here, and two containers must not manage the same cgroups.
-  options+=(--keep-unit)
-  for hierarchy in /sys/fs/cgroup{,/systemd,/unified}; do
-    [ ! -e "$hierarchy/cgroup.procs" ] || cgroups+=("$hierarchy/${work##*/}")
-  done
-fi
+options=(--console=read-only --bind="$log:/input/log")
 
-nspawn() ( # arguments
-  for cgroup in "${cgroups[@]}"; do
-    [ ! -e "$cgroup" ] || find "$cgroup" -depth -type d -delete
-    mkdir "$cgroup" && echo "$BASHPID" >"$cgroup/cgroup.procs"
-  done
-  exec systemd-nspawn --quiet --directory="$work/root" "${options[@]}" "$@"
-)
+nspawn() { "$here/nspawn.sh" "$work/root" "${options[@]}" "$@"; }
 
 case "$format" in
   deb)

@@ -10,12 +10,13 @@ mkdir -p "${log%/*}"
 : >"$log"
 exec 3>&1 >>"$log" 2>&1
 
-cgroups=()
 finish() {
-  local status=$?
+  local status=$? cgroup
   if [ "$status" -eq 0 ]; then sed -n 's/\r$//; s/^ok: /- /p' "$log"; else tail -n 70 "$log"; fi >&3
   rm -rf --one-file-system "$work"
-  [ "${#cgroups[@]}" -eq 0 ] || find "${cgroups[@]}" -depth -type d -delete || true
+  for cgroup in /sys/fs/cgroup{,/systemd,/unified}/"${work##*/}"-*; do # From nspawn.sh.
+    [ ! -e "$cgroup" ] || find "$cgroup" -depth -type d -delete || true
+  done
 }
 trap finish EXIT
 

@@ -1,5 +1,6 @@
 /**
- * Provides helpers for tests with Linux guests: a small container image and a pseudo-terminal.
+ * Provides helpers for tests with Linux guests: a small container image, a pseudo-terminal, and a shell for the
+ * commands of the manual.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -24,7 +24,7 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak packages --only deb",
         description = "Install, upgrade and remove Stardust in Debian 12 without Java, while a VM runs. Run the"
-                + " everyday commands and the README's first commands in Debian 13. Needs root.")
+                + " everyday commands, the README's first commands and the tutorial in Debian 13. Needs root.")
 final class PackagesCommand implements Callable<Integer> {
     private static final int STEP_TIMEOUT_S = 2_400;
 
@@ -48,7 +48,8 @@ final class PackagesCommand implements Callable<Integer> {
         GIT(Tree.DEBIAN_12, "container.sh", null),
         DEBIAN13(Tree.DEBIAN_13, "container.sh", "deb"),
         CGROUP2(Tree.DEBIAN_13, "machine.sh", "deb"),
-        README(Tree.BARE_DEBIAN_13, "container.sh", null);
+        README(Tree.BARE_DEBIAN_13, "container.sh", null),
+        TUTORIAL(Tree.DEBIAN_13, "tutorial.sh", "deb");
 
         @SuppressWarnings("ImmutableEnumChecker") // Its list is unmodifiable.
         private final Tree tree;
@@ -66,7 +67,7 @@ final class PackagesCommand implements Callable<Integer> {
     @Option(
             names = "--only",
             paramLabel = "PART",
-            description = "Run only this part: deb, tar or git in Debian 12; debian13, cgroup2 or readme in Debian 13"
+            description = "Run only this part: deb, tar or git in Debian 12; debian13, cgroup2, readme or tutorial in Debian 13"
                     + " (default: all).")
     private Part only;
 

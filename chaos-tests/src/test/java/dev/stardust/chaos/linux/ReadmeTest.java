@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.chaos.linux.ManualShell.TIMEOUT;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,7 +11,6 @@ import dev.stardust.ops.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -28,10 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("linux-portable")
 class ReadmeTest {
-    private static final Duration TIMEOUT = Duration.ofMinutes(4);
-    private static final String PROMPT_START = "[exit code ";
-    private static final String PROMPT_END = "]> ";
-
     /** The form of the first cluster that a test types. */
     private enum Cluster {
         NONE,
@@ -69,8 +65,8 @@ class ReadmeTest {
         CloudKernel.newest().download();
 
         String readme = Files.readString(Cli.home().resolve("README.md"));
-        try (Pty shell = startShell()) {
-            awaitSuccess(shell, "bash");
+        try (ManualShell shell = startShell()) {
+            shell.awaitSuccess("bash");
             // A minimal Debian has no curl, and './stardust test' does not install it.
             type(shell, "command -v curl || curl() { busybox wget -qO- \"$@\"; }");
 
@@ -90,12 +86,12 @@ class ReadmeTest {
             if (cluster != Cluster.NONE) {
                 followFirstCluster(shell, commands(readme, "A first cluster"), cluster);
             }
-            shell.send("exit\n");
-            assertEquals(0, shell.await(TIMEOUT), shell::shown);
+            shell.type("exit");
+            assertEquals(0, shell.terminal().await(TIMEOUT), shell::shown);
         }
     }
 
-    private void followFirstCluster(Pty shell, List<String> commands, Cluster form)
+    private void followFirstCluster(ManualShell shell, List<String> commands, Cluster form)
             throws IOException, InterruptedException {
         outputs.clear();
         for (String command : commands) {
@@ -120,7 +116,7 @@ class ReadmeTest {
         return System.getProperty("user.name").equals("root");
     }
 
-    private void checkRepeatedUpAndDoctor(Pty shell) throws IOException, InterruptedException {
+    private void checkRepeatedUpAndDoctor(ManualShell shell) throws IOException, InterruptedException {
         type(shell, "./stardust up");
         assertFalse(outputOf("./stardust up").matches("(?s).*(Starting|Creating|Building).*"), shell::shown);
         type(shell, "./stardust doctor --boot-timeout 3m");
@@ -128,7 +124,7 @@ class ReadmeTest {
         type(shell, "! ./stardust ps -a | grep doctor-");
     }
 
-    private Pty startShell() throws IOException {
+    private ManualShell startShell() throws IOException {
         List<String> command = new ArrayList<>(List.of("unshare"));
         if (!isRoot()) {
             command.addAll(List.of("--user", "--map-root-user"));
@@ -142,40 +138,29 @@ class ReadmeTest {
                 cd "$1"
                 PS1=$2 exec bash --norc --noediting -i
                 """);
-        command.addAll(List.of("sh", Cli.home().toString(), PROMPT_START + "$?" + PROMPT_END));
-        return Pty.start(
+        command.addAll(List.of("sh", Cli.home().toString(), ManualShell.PROMPT));
+        return new ManualShell(Pty.start(
                 command,
-                Map.of("STARDUST_DATA", directory + "/stardust", "HISTFILE", "/dev/null", "no_proxy", "127.0.0.1"));
+                Map.of("STARDUST_DATA", directory + "/stardust", "HISTFILE", "/dev/null", "no_proxy", "127.0.0.1")));
     }
 
-    /** Returns the commands in a section's unlabelled code blocks, with continuation lines joined and comments removed. */
+    /** Returns the commands in a section's unlabelled code blocks. */
     private static List<String> commands(String readme, String heading) {
         String section = readme.split("\n## " + heading + "\n", 2)[1].split("\n## ", 2)[0];
-        List<String> commands = Pattern.compile("(?s)\n\n```\n(.*?)```")
-                .matcher(section)
-                .results()
-                .flatMap(block -> block.group(1).replace("\\\n", "").lines())
-                .map(line -> line.replaceFirst(" +#.*", ""))
-                .toList();
+        List<String> commands = ManualShell.codeLines(section, "");
         assertFalse(commands.isEmpty(), "no commands under " + heading);
         return commands;
     }
 
     /** Runs one command, does what the README's comment on it asks for, and requires exit code 0. */
-    private void type(Pty shell, String command) throws IOException, InterruptedException {
-        shell.send(command.replaceAll("/var/lib/|/tmp/", Matcher.quoteReplacement(directory + "/")) + "\n");
+    private void type(ManualShell shell, String command) throws IOException, InterruptedException {
+        shell.type(command.replaceAll("/var/lib/|/tmp/", Matcher.quoteReplacement(directory + "/")));
         if (command.contains(" run -it ")) {
-            shell.expect("# ", TIMEOUT);
-            shell.send("echo $((6 * 7))th; exit\n");
-            shell.expect("42th", TIMEOUT);
+            shell.terminal().expect("# ", TIMEOUT);
+            shell.type("echo $((6 * 7))th; exit");
+            shell.terminal().expect("42th", TIMEOUT);
         }
-        outputs.put(command, awaitSuccess(shell, command));
-    }
-
-    private static String awaitSuccess(Pty shell, String command) throws InterruptedException {
-        String output = shell.expect(PROMPT_START, TIMEOUT).replace("\r\n", "\n");
-        assertEquals("0", shell.expect(PROMPT_END, TIMEOUT), () -> "exit code of " + command + "\n" + shell.shown());
-        return output;
+        outputs.put(command, shell.awaitSuccess(command));
     }
 
     private String outputOf(String commandStart) {
