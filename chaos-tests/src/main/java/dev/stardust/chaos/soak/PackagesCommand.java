@@ -67,8 +67,9 @@ final class PackagesCommand implements Callable<Integer> {
     @Option(
             names = "--only",
             paramLabel = "PART",
-            description = "Run only this part: deb, tar or git in Debian 12; debian13, cgroup2, readme or tutorial in Debian 13"
-                    + " (default: all).")
+            description =
+                    "Run only this part: deb, tar or git in Debian 12; debian13, cgroup2, readme or tutorial in Debian 13"
+                            + " (default: all).")
     private Part only;
 
     private final Path home = Report.home().toAbsolutePath();

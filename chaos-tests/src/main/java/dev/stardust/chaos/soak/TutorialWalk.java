@@ -23,7 +23,7 @@ final class TutorialWalk {
     private static final Pattern JOIN_TOKEN = Pattern.compile("--token (\\S+)");
     private static final Pattern DASHBOARD_LINK = Pattern.compile("(http://\\S+)/ui/#ticket=(\\S+)");
     /** The commands that the page asks the reader to repeat until the cluster has caught up. */
-    private static final Pattern LISTING = Pattern.compile("stardust (ps|node ls|volume ls)\\b.*");
+    private static final Pattern REPEATABLE = Pattern.compile("stardust (ps|node ls|volume ls|rebalance)");
 
     private static final long REPEAT_MS = 2_000;
 
@@ -61,7 +61,7 @@ final class TutorialWalk {
             cutPower(host, command);
             return;
         }
-        String output = LISTING.matcher(command).matches() ? repeat(step, host) : run(host, command);
+        String output = REPEATABLE.matcher(command).matches() ? repeat(step, host) : run(host, command);
         System.out.print(host + "$ " + output);
         List<String> missing = step.missingIn(output);
         if (!missing.isEmpty()) {
@@ -77,7 +77,8 @@ final class TutorialWalk {
             run(host, "curl -fsS " + link.group(1) + "/ui/ | grep main.js");
             run(
                     host,
-                    "curl -fsS -X POST --oauth2-bearer " + link.group(2) + " " + link.group(1) + "/v1/sign-in/sessions");
+                    "curl -fsS -X POST --oauth2-bearer " + link.group(2) + " " + link.group(1)
+                            + "/v1/sign-in/sessions");
         }
     }
 

@@ -27,7 +27,8 @@ class TutorialStepTest {
     void outputMayDifferInNumbersOrderAndSurvivingHosts() {
         assertEquals("stardust ps", STEP.command());
         assertEquals(
-                List.of(), STEP.missingIn("NAME\nweb-1 running node-2 71s\nweb-3 running node-2 9s\ndb running node-3 1s"));
+                List.of(),
+                STEP.missingIn("NAME\nweb-1 running node-2 71s\nweb-3 running node-2 9s\ndb running node-3 1s"));
     }
 
     @Test
