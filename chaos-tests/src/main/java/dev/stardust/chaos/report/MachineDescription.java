@@ -17,7 +17,7 @@ public final class MachineDescription {
                 + memoryGib() + " GiB of memory, " + value("/etc/os-release", "PRETTY_NAME", "=") + ", Linux "
                 + System.getProperty("os.version").replaceAll("-.*", "") + ", Java "
                 + System.getProperty("java.version") + ". Test guests run on " + GuestRunner.text()
- + ", and Linux guests on " + (GuestRunner.kvm().linux() ? "KVM" : "QEMU with software emulation")
+                + ", and Linux guests on " + (GuestRunner.kvm().linux() ? "KVM" : "QEMU with software emulation")
                 + ". Load average at the start: "
                 + lines("/proc/loadavg").get(0).split(" ")[0] + ".";
     }

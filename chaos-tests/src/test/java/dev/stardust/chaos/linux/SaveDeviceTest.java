@@ -1,13 +1,13 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.External;
-import dev.stardust.chaos.Operator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
@@ -113,7 +113,8 @@ class SaveDeviceTest {
         vm.rebootBy("reboot");
         assertEquals("clean " + sums, vm.state() + " " + vm.sums());
         assertTrue(isOnDevice());
-        assertTrue(operator.out("tier ls").matches("(?s).*node-2 +saves +[1-9][0-9.]* MiB +48.0 MiB.*stardust-saves\n"));
+        assertTrue(
+                operator.out("tier ls").matches("(?s).*node-2 +saves +[1-9][0-9.]* MiB +48.0 MiB.*stardust-saves\n"));
     }
 
     private void snapshotAndSleep() throws Exception {
@@ -126,7 +127,8 @@ class SaveDeviceTest {
     }
 
     private void fillTheDevice() throws Exception {
-        Path ballast = Files.write(device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace()]);
+        Path ballast = Files.write(
+                device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace()]);
         vm.shell("yes | head -c 1000000 >third");
         assertFails("memory save db", "is full");
         assertPrints("doctor", "saves of node-2: the device is almost full");
@@ -151,7 +153,8 @@ class SaveDeviceTest {
     private void moveTheStoppedVm() throws Exception {
         vm.cli("migrate --to node-1");
         LocalCluster.await("the source has deleted its save", Operator.LIMIT_MS, () -> !isOnDevice());
-        Path ballast = Files.write(device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace()]);
+        Path ballast = Files.write(
+                device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace()]);
         assertFails("migrate db --to node-2", "its device for saves needs");
         Files.delete(ballast);
         vm.cli("migrate --to node-2");

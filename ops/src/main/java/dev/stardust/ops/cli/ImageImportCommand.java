@@ -19,7 +19,8 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Import a disk image, archive or directory as an image.",
-            "Disk formats are raw, ISO, qcow2, VMDK, VDI, VHD, VHDX and OVA. Tar archives and" + " directories are converted to ext4, and container images keep their layers. Container images and disks that contain a"
+            "Disk formats are raw, ISO, qcow2, VMDK, VDI, VHD, VHDX and OVA. Tar archives and"
+                    + " directories are converted to ext4, and container images keep their layers. Container images and disks that contain a"
                     + " kernel and an initrd are bootable.",
             "The data is split into chunks, deduplicated, compressed and distributed over the cluster."
                     + " With --store it goes into a local chunk store instead."

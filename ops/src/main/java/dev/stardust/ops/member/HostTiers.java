@@ -1,7 +1,5 @@
 package dev.stardust.ops.member;
 
-import java.util.Collections;
-import dev.stardust.vm.persistence.SaveDirectories;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -21,6 +19,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.vm.catalog.TierPin;
+import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.vm.start.PrefetchLists;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -28,6 +27,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
@@ -24,6 +23,7 @@ import dev.stardust.vm.actor.VmDisks;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.vm.start.BootSets;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.worker.DiskOwners;

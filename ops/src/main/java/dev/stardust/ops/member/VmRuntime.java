@@ -185,7 +185,13 @@ final class VmRuntime {
     /** Deletes the leftovers of VMs that no longer run, and takes over the VMs that still do. */
     void resume(Keepers keepers, Components components) throws IOException {
         PersistentMemories memories = components.add(new PersistentMemories(new MemoryHost(
-                hostId, settings.data(), member.catalog(), storage.chunks(), member.keys(), keepers.events(), storage.saves())));
+                hostId,
+                settings.data(),
+                member.catalog(),
+                storage.chunks(),
+                member.keys(),
+                keepers.events(),
+                storage.saves())));
         vmHost.services().enable(memories);
         storage.machineEvents().onMemorySaved(memories::saved);
         vmHost.lookedAfterBy(

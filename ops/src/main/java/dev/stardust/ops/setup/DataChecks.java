@@ -1,13 +1,13 @@
 package dev.stardust.ops.setup;
 
-import dev.stardust.vm.persistence.SaveDevice;
-import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.cleanup.Leftovers;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.persistence.SaveDevice;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

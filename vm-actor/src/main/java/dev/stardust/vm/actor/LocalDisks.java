@@ -30,7 +30,11 @@ public record LocalDisks(LocalVmHost host, ChunkNode chunks) implements HostedVm
     /** Returns the actor that reports the host's disk usage. */
     public Behavior<HostUsage.Measure> usage() {
         return HostUsage.create(
-                host.services().data, chunks, host.services().disks, this, host.blocking().executor());
+                host.services().data,
+                chunks,
+                host.services().disks,
+                this,
+                host.blocking().executor());
     }
 
     @Override

@@ -1,12 +1,9 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.persistence.save.SaveFormat;
+import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.vm.start.BlockingTasks.Step;
-import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,17 +1,17 @@
 package dev.stardust.vm.dedup;
 
-import dev.stardust.vm.persistence.SaveDirectories;
-import java.nio.file.Path;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.persistence.SaveDirectories;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -64,7 +64,8 @@ public final class HostUsage {
         this.disks = disks;
     }
 
-    public static Behavior<Measure> create(Path data, ChunkNode chunks, HostDisks disks, HostedVms vms, Executor blocking) {
+    public static Behavior<Measure> create(
+            Path data, ChunkNode chunks, HostDisks disks, HostedVms vms, Executor blocking) {
         return Behaviors.receiveMessage(request -> {
             blocking.execute(() -> request.replyTo().tell(new HostUsage(chunks, disks).measure(data, vms)));
             return Behaviors.same();

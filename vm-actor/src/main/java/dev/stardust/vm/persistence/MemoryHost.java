@@ -35,7 +35,14 @@ import java.util.function.UnaryOperator;
  * @param id the host's id
  * @param data its data directory
  */
-public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks, KeyWrapper keys, EventLog events, SaveDirectories directories) {
+public record MemoryHost(
+        String id,
+        Path data,
+        Catalog catalog,
+        ChunkNode chunks,
+        KeyWrapper keys,
+        EventLog events,
+        SaveDirectories directories) {
     /** Enough to read or write the largest persistent memory on a slow disk. */
     private static final Duration WORKER_TIMEOUT = Duration.ofHours(2);
 

@@ -1,7 +1,6 @@
 package dev.stardust.vm.persistence;
 
 import dev.stardust.chunk.store.ChunkSink;
-import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -44,7 +43,6 @@ import java.util.stream.Stream;
 public final class PersistentMemories implements AutoCloseable {
     /** How long a stop waits for the cluster to record and replicate the last save. The attempts continue afterwards. */
     private static final long RECORD_TIMEOUT_S = 3;
-
 
     private final MemoryHost host;
     private final BootVerifier verifier;
@@ -244,8 +242,7 @@ public final class PersistentMemories implements AutoCloseable {
                 throw new IOException("cannot create a checkpoint of VM " + vm.name() + ", whose regions are withheld: "
                         + saved.boot().reason());
             }
-            return host.store(
-                    vm, entry(vm), saved.sequence(), host.chunks().tier());
+            return host.store(vm, entry(vm), saved.sequence(), host.chunks().tier());
         });
     }
 

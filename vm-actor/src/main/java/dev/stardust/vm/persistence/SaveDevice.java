@@ -1,7 +1,5 @@
 package dev.stardust.vm.persistence;
 
-import java.util.TreeSet;
-import java.util.Set;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
@@ -19,6 +17,8 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -68,7 +68,8 @@ public final class SaveDevice {
     private static void claim(Path memories, Path device) throws IOException {
         Path parent = device.getParent();
         if (!Files.isDirectory(parent) || !(Files.isWritable(parent) || Files.isWritable(device))) {
-            throw unusable(parent, "it is not a directory that the node's user can write. Create it, or mount its device");
+            throw unusable(
+                    parent, "it is not a directory that the node's user can write. Create it, or mount its device");
         }
         if (parent.toRealPath().startsWith(memories.toRealPath())) {
             throw unusable(parent, "it is inside " + memories + ". Choose a directory on the other device");
@@ -114,7 +115,8 @@ public final class SaveDevice {
     private static void relink(Path memories, Path device) throws IOException {
         for (Path saved : vms(device)) {
             Path link = memories.resolve(saved.getFileName());
-            boolean linked = Files.isSymbolicLink(link) && Files.readSymbolicLink(link).equals(saved);
+            boolean linked =
+                    Files.isSymbolicLink(link) && Files.readSymbolicLink(link).equals(saved);
             if (!linked && (!Files.exists(link) || Files.isSameFile(link, saved))) {
                 AtomicFile.link(link, saved);
             }
@@ -147,7 +149,8 @@ public final class SaveDevice {
 
     static IOException missing(Path device, Path memories) {
         return new IOException("the directory " + device + " with the saves of persistent memory is missing: mount its"
-                + " device. If the device is lost, run 'find " + memories + " -xtype l -delete' to continue without these saves");
+                + " device. If the device is lost, run 'find " + memories
+                + " -xtype l -delete' to continue without these saves");
     }
 
     /** Returns the missing directories that a node's saves are in. */
@@ -166,7 +169,6 @@ public final class SaveDevice {
             return Optional.empty();
         }
         Path target = entry.resolveSibling(Files.readSymbolicLink(entry));
-        return Optional.of(entry.endsWith(LINK) ? target : target.getParent())
-                .filter(Files::notExists);
+        return Optional.of(entry.endsWith(LINK) ? target : target.getParent()).filter(Files::notExists);
     }
 }

@@ -1,17 +1,17 @@
 package dev.stardust.vm.persistence;
 
-import java.nio.file.NoSuchFileException;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.background.Lane;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.persistence.save.SaveFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +37,8 @@ public final class SaveDirectories implements AutoCloseable {
     /** Null if saves belong in the data directory. */
     private final Path device;
 
-    private final Object[] vmLocks = Stream.generate(Object::new).limit(VM_LOCKS).toArray();
+    private final Object[] vmLocks =
+            Stream.generate(Object::new).limit(VM_LOCKS).toArray();
 
     /** The VMs whose directory a worker or an incoming move may be writing to. */
     private final Set<String> used = ConcurrentHashMap.newKeySet();
@@ -157,7 +158,8 @@ public final class SaveDirectories implements AutoCloseable {
                 NativeFile.syncDirectory(memories);
             }
             move(vm);
-            DurableFolder.create(Files.isSymbolicLink(entry) ? entry.resolveSibling(Files.readSymbolicLink(entry)) : entry);
+            DurableFolder.create(
+                    Files.isSymbolicLink(entry) ? entry.resolveSibling(Files.readSymbolicLink(entry)) : entry);
         }
     }
 

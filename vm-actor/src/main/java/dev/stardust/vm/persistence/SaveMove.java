@@ -41,7 +41,9 @@ record SaveMove(Path entry) {
 
     private void deleteOther() throws IOException {
         // If the user has moved the device's directory, both names can lead to the same saves.
-        if (Files.isSymbolicLink(other()) && Files.exists(other()) && Files.exists(entry)
+        if (Files.isSymbolicLink(other())
+                && Files.exists(other())
+                && Files.exists(entry)
                 && Files.isSameFile(other(), entry)) {
             Files.delete(other());
         }
@@ -66,7 +68,9 @@ record SaveMove(Path entry) {
     }
 
     static long bytes(Path directory) throws IOException {
-        return files(directory).stream().mapToLong(file -> file.toFile().length()).sum();
+        return files(directory).stream()
+                .mapToLong(file -> file.toFile().length())
+                .sum();
     }
 
     /**

@@ -144,8 +144,7 @@ final class SaveRecorder {
 
     private void replicate(MemoryEntry entry, long sequence) throws IOException {
         host.holdingChunks(() -> {
-            StoredSave copy =
-                    host.store(vm, entry, sequence, host.chunks().tier());
+            StoredSave copy = host.store(vm, entry, sequence, host.chunks().tier());
             // The VM may have started again meanwhile, with other regions.
             return host.update(
                     vm,

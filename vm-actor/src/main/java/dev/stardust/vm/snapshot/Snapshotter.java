@@ -1,7 +1,7 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineState;
@@ -23,7 +23,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
