@@ -14,11 +14,11 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -217,7 +217,6 @@ class DashboardTest {
         page.click("dialog button[type=submit]", "");
         dismiss("dialog .notice, .task", "replaced by a new VM");
         assertEquals("running", admin.of("box", "state"));
-
 
         user.go("deployments/app/file");
         user.edit("32MiB", "64MiB");

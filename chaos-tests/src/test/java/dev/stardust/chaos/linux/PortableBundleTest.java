@@ -129,7 +129,8 @@ class PortableBundleTest {
         byte[] bytes = Files.readAllBytes(Path.of(file));
         bytes[bytes.length / 10] ^= 1;
         Files.write(Path.of(file), bytes);
-        List<String> suggested = run.err().lines().filter(line -> line.startsWith("  stardust ")).toList();
+        List<String> suggested =
+                run.err().lines().filter(line -> line.startsWith("  stardust ")).toList();
         assertEquals(2, suggested.size(), run::toString);
         for (String command : suggested) {
             there(command.substring("  stardust ".length()).split(" ")).ok();

@@ -65,10 +65,14 @@ class PortableFolderTest {
 
         String data = folder.resolve("d") + ":/data";
         pair.cli().run("run", "--apply-declared", file, "-v", data).refused(2, "declares a host directory at /ro,");
-        pair.cli().run("run", "--apply-declared", file, "-v", data, "-v", folder + ":/ro").ok();
+        pair.cli()
+                .run("run", "--apply-declared", file, "-v", data, "-v", folder + ":/ro")
+                .ok();
         assertEquals(
                 "guest\nrefused\n",
-                pair.shell("shared", "touch /data/new; cat /ro/mine; mount -o remount,rw /ro; touch /ro/x 2>&- || echo refused"));
+                pair.shell(
+                        "shared",
+                        "touch /data/new; cat /ro/mine; mount -o remount,rw /ro; touch /ro/x 2>&- || echo refused"));
         assertTrue(Files.exists(folder.resolve("d/new")));
         pair.remove("shared");
     }
@@ -145,7 +149,8 @@ class PortableFolderTest {
         Cli.Answer run = pair.cli()
                 .run("run", file, "-v", folder.resolve("d") + ":/data")
                 .ok();
-        assertTrue(run.err().contains("stardust run --apply-declared -v /HOST/DIRECTORY:/ro:ro " + file), run.toString());
+        assertTrue(
+                run.err().contains("stardust run --apply-declared -v /HOST/DIRECTORY:/ro:ro " + file), run.toString());
         assertEquals("inside\nfile\n", pair.shell("shared", "cat /root/own; ls /data; ls /ro"));
         pair.remove("shared");
         LocalCluster.await("virtiofsd has exited", PortableNodes.LIMIT_MS, () -> !isServed());

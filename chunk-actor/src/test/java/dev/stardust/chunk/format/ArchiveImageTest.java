@@ -1,6 +1,5 @@
 package dev.stardust.chunk.format;
 
-import java.nio.ByteBuffer;
 import static dev.stardust.chunk.format.Ext4Inspector.output;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -10,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.github.luben.zstd.Zstd;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -228,7 +228,8 @@ class ArchiveImageTest {
 
     @Test
     void containerImageIsRecognizedWhateverItsFirstEntry() throws Exception {
-        byte[] large = new TestTar().file("large", 0644, 0, 0, new byte[5 << 20]).bytes();
+        byte[] large =
+                new TestTar().file("large", 0644, 0, 0, new byte[5 << 20]).bytes();
         byte[] docker = TestOci.dockerArchive(layers());
         for (String first : List.of("._manifest.json", "config.json", "layers/0/layer.tar")) {
             byte[] archive = after(first, first.endsWith(".tar") ? large : BINARY, docker);
@@ -240,14 +241,24 @@ class ArchiveImageTest {
         assertLayersAreApplied();
 
         TestOci.layout(dir.resolve("layout"), layers());
-        output("tar", "-cf", dir.resolve("oci.tar").toString(), "-C", dir.resolve("layout").toString(), ".");
-        assertTrue(LayeredImport.accepts(write("oci.tar", after("README", BINARY, Files.readAllBytes(dir.resolve("oci.tar"))))));
+        output(
+                "tar",
+                "-cf",
+                dir.resolve("oci.tar").toString(),
+                "-C",
+                dir.resolve("layout").toString(),
+                ".");
+        assertTrue(LayeredImport.accepts(
+                write("oci.tar", after("README", BINARY, Files.readAllBytes(dir.resolve("oci.tar"))))));
     }
 
     @Test
     void fileTreeWithAManifestIsNoContainerImage() throws Exception {
         for (String manifest : List.of("{\"name\": \"a web app\"}", "[{\"Layers\": []}]", "no JSON", "")) {
-            byte[] site = new TestTar().file("index.html", "x").file("manifest.json", manifest).bytes();
+            byte[] site = new TestTar()
+                    .file("index.html", "x")
+                    .file("manifest.json", manifest)
+                    .bytes();
             assertFalse(LayeredImport.accepts(write("site.tar", site)), manifest);
         }
         byte[] docker = TestOci.dockerArchive(layers());

@@ -1,6 +1,5 @@
 package dev.stardust.cluster.membership;
 
-import dev.stardust.cluster.registry.Op;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -9,6 +8,7 @@ import com.typesafe.config.ConfigFactory;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.FakeRegistry;
+import dev.stardust.cluster.registry.Op;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -73,7 +73,8 @@ final class HostsTest {
 
     @Test
     void silentHostIsReportedByItsName() {
-        String entry = registry.now().get(HostDirectory.HOSTS + "a").orElseThrow().value();
+        String entry =
+                registry.now().get(HostDirectory.HOSTS + "a").orElseThrow().value();
         TalkingNode.commit(registry, new Op.Put(HostDirectory.HOSTS + "a", entry.replace("\"a\"", "\"node-1\""), ""));
 
         assertFails(

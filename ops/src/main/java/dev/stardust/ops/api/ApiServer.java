@@ -188,8 +188,9 @@ public final class ApiServer implements AutoCloseable {
         // The body of an enrolment carries a join token instead.
         Caller caller = operation.equals(Clusters.ENROL) ? Caller.NODE : Objects.requireNonNull(origin.caller());
         if (!caller.role().includes(operation.role())) {
-            ClusterException refusal = caller.forbidden(
-                    "has the role " + caller.role().label() + ", but this action needs the role " + operation.role().label() + ". Ask an administrator for a token with that role");
+            ClusterException refusal =
+                    caller.forbidden("has the role " + caller.role().label() + ", but this action needs the role "
+                            + operation.role().label() + ". Ask an administrator for a token with that role");
             door.access().refused(origin, refusal.getMessage());
             throw refusal;
         }

@@ -61,7 +61,8 @@ public final class BundleReader {
                                 file.signer(),
                                 known == null ? null : known.name(),
                                 vm.vm().name(),
-                                notes(vm, picture), Bundles.Declared.of(vm));
+                                notes(vm, picture),
+                                Bundles.Declared.of(vm));
                     }
                 }));
     }
@@ -203,7 +204,8 @@ public final class BundleReader {
                     ErrorCode.USAGE,
                     vm.secrets().isEmpty()
                             ? "VM " + vm.vm().name() + " takes no secrets: leave out --secret"
-                            : "VM " + vm.vm().name() + " takes the secrets " + Names.printable(String.join(", ", vm.secrets()))
+                            : "VM " + vm.vm().name() + " takes the secrets "
+                                    + Names.printable(String.join(", ", vm.secrets()))
                                     + ": pass each with --secret NAME=FILE, where FILE is on the VM's host");
         }
         return vm.withSecrets(given);

@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.List;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
@@ -10,6 +9,7 @@ import dev.stardust.vm.bundle.SigningKey;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -99,7 +99,9 @@ final class BundleCommand {
                     + (packed.secrets().isEmpty() ? "none" : Printable.of(String.join(", ", packed.secrets()))));
             if (packed.wants() != null) {
                 out.println("ran with    " + Printable.of(packed.wants().options()));
-                out.println("run with    " + new BundleDeclarations(Bundles.Declared.of(packed), List.of(), List.of()).command(List.of(file())));
+                out.println("run with    "
+                        + new BundleDeclarations(Bundles.Declared.of(packed), List.of(), List.of())
+                                .command(List.of(file())));
             }
             out.println("chunks      " + contents.count() + ", " + Units.bytes(contents.rawBytes()) + " unpacked");
             out.println("encrypted   " + (bundle.isEncrypted() ? "yes" : "no"));

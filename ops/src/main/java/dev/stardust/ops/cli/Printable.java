@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import java.util.regex.Pattern;
+
 /** Replaces control characters in untrusted text, so that the text cannot send escape sequences to the terminal. */
 final class Printable {
     /** Includes the 8-bit controls, and the characters that change the direction of the text. */

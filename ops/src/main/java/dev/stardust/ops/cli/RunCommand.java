@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Bundles;
 import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -204,7 +204,8 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = BundleDeclarations.OPTION,
-            description = "Publish the ports that a bundle declares, and require -v DIR:/path for each host directory that it declares. -p and -v take precedence (default: apply nothing). Must come before IMAGE.")
+            description =
+                    "Publish the ports that a bundle declares, and require -v DIR:/path for each host directory that it declares. -p and -v take precedence (default: apply nothing). Must come before IMAGE.")
     private boolean applyDeclared;
 
     @Option(
@@ -298,7 +299,10 @@ final class RunCommand implements Callable<Integer> {
         }
         bundle.requireNone(isPublishedImage());
         if (alone || applyDeclared) {
-            throw new CliException(CliException.USAGE, (alone ? "--alone" : BundleDeclarations.OPTION) + " applies only to a " + BundleRun.SUFFIX + " bundle");
+            throw new CliException(
+                    CliException.USAGE,
+                    (alone ? "--alone" : BundleDeclarations.OPTION) + " applies only to a " + BundleRun.SUFFIX
+                            + " bundle");
         }
         if (word != null && !word.endsWith(".iso")) {
             return runImage();
@@ -386,7 +390,9 @@ final class RunCommand implements Callable<Integer> {
         BundleRunReport report = new BundleRunReport(spec, node);
         if (applyDeclared) {
             BundleDeclarations declared = new BundleDeclarations(
-                    bundle.readDeclared(word).orElse(new Bundles.Declared(List.of(), List.of())), network.published(), mounts);
+                    bundle.readDeclared(word).orElse(new Bundles.Declared(List.of(), List.of())),
+                    network.published(),
+                    mounts);
             report.applied(declared.apply(report.typed()));
             network.publish(declared.ports());
         }

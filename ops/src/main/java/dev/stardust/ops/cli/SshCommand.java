@@ -66,10 +66,13 @@ final class SshCommand implements Callable<Integer> {
             System.setProperty("slf4j.provider", "org.slf4j.helpers.NOP_FallbackServiceProvider");
             System.setProperty("slf4j.internal.verbosity", "WARN");
         }
-        SshProxy proxy = new SshProxy(sessions, warning -> {
-            err.print("stardust: " + warning + "\r\n"); // ssh may have put the terminal in raw mode.
-            err.flush();
-        }, context.ownsProcess() && isStandardErrorVisible());
+        SshProxy proxy = new SshProxy(
+                sessions,
+                warning -> {
+                    err.print("stardust: " + warning + "\r\n"); // ssh may have put the terminal in raw mode.
+                    err.flush();
+                },
+                context.ownsProcess() && isStandardErrorVisible());
         // The connection ends when ssh closes the pipe. The terminal's signals also reach the proxy of a shared
         // connection in the background, and ssh sends SIGHUP before the commands have been killed.
         try (SignalTrap signals = new SignalTrap()) {

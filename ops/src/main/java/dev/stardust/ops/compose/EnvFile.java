@@ -98,7 +98,8 @@ final class EnvFile {
     private static void requireOneLine(Position at, String line) {
         if (HIDDEN_KEY.matcher(line).find()) {
             throw Value.text(at, "")
-                    .error("the file mixes CR and LF line ends, which hides the variables after this line's first CR. Replace each CR with LF, or quote a value that contains a CR");
+                    .error(
+                            "the file mixes CR and LF line ends, which hides the variables after this line's first CR. Replace each CR with LF, or quote a value that contains a CR");
         }
     }
 

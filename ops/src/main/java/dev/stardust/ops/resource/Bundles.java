@@ -1,7 +1,7 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.bundle.PackedVm;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.bundle.PackedVm;
 import java.util.List;
 import java.util.Map;
 
@@ -122,7 +122,9 @@ public final class Bundles {
             return vm.wants() == null
                     ? null
                     : new Declared(
-                            vm.wants().published().stream().map(Object::toString).toList(),
+                            vm.wants().published().stream()
+                                    .map(Object::toString)
+                                    .toList(),
                             vm.wants().folders().stream()
                                     .map(path -> new Directory(path.replaceFirst(":ro\\z", ""), path.endsWith(":ro")))
                                     .toList());

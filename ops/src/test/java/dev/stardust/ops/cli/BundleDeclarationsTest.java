@@ -1,26 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.Collections;
-import java.io.InputStream;
-import java.util.Map;
-import java.io.ByteArrayOutputStream;
-import dev.stardust.vm.bundle.BundleFile;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.vm.bundle.BundleWriter;
-import dev.stardust.vm.bundle.PackedVm;
-import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.List;
-import dev.stardust.ops.resource.Uploads;
-import dev.stardust.ops.resource.Nodes;
-import dev.stardust.ops.api.Routes;
-import org.junit.jupiter.api.io.TempDir;
-import dev.stardust.ops.api.ApiServer;
-import org.junit.jupiter.api.Timeout;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -29,15 +8,36 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Uploads;
+import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleWriter;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Runs bundles against a node that records the request. Like an older node, it does not report their declarations. */
 @Timeout(120)
@@ -55,7 +55,10 @@ class BundleDeclarationsTest {
     @BeforeEach
     void startNode() throws IOException {
         Routes routes = new Routes()
-                .on(Uploads.BEGIN, call -> completedFuture(read("{'path': '%s'}".formatted(call.body().path()), Uploads.State.class)))
+                .on(
+                        Uploads.BEGIN,
+                        call -> completedFuture(
+                                read("{'path': '%s'}".formatted(call.body().path()), Uploads.State.class)))
                 .on(Nodes.SELF, call -> completedFuture(read("{'name': 'node-1'}", Nodes.Self.class)))
                 .on(Bundles.CHECK, call -> completedFuture(new Bundles.Checked(root, null, null, "web", List.of())))
                 .on(Bundles.RUN, call -> {
@@ -132,7 +135,9 @@ class BundleDeclarationsTest {
         pack("8080:80 127.0.0.1:53:53/udp 22:22");
 
         assertEquals("8080:80,127.0.0.1:53:53/udp,22:22", ports("--apply-declared " + FILE));
-        assertEquals("81:80,22:23,53:53,127.0.0.1:53:53/udp", ports("--apply-declared " + FILE + " -p 81:80 -p 22:23 -p 53:53"));
+        assertEquals(
+                "81:80,22:23,53:53,127.0.0.1:53:53/udp",
+                ports("--apply-declared " + FILE + " -p 81:80 -p 22:23 -p 53:53"));
         assertEquals("81:80,127.0.0.1:53:53/udp,22:22", ports("--apply-declared --net nat:81:80 " + FILE));
     }
 
@@ -140,7 +145,8 @@ class BundleDeclarationsTest {
     void mountsKeepTheirDeclaredModeUnlessTheUserNamesOne() throws IOException {
         pack("", "/a:ro", "/b:ro", "/c", "/d");
 
-        JsonNode mounts = run("--apply-declared " + FILE + " -v .:/a/ -v .:/b:rw -v .:/c -v .:/d:ro").path("volumes");
+        JsonNode mounts = run("--apply-declared " + FILE + " -v .:/a/ -v .:/b:rw -v .:/c -v .:/d:ro")
+                .path("volumes");
 
         assertEquals(List.of("true", "false", "false", "true"), mounts.findValuesAsText("readOnly"));
         assertEquals(Collections.nCopies(4, directory.toString()), mounts.findValuesAsText("folder"));

@@ -56,7 +56,8 @@ final class BundleFormat {
         static Header read(byte[] bytes, Object file) throws IOException {
             if (!Arrays.equals(bytes, 0, BEGIN.length, BEGIN, 0, BEGIN.length)) {
                 throw new BundleException(
-                        file + " is not a bundle created by 'stardust pack'. Files from smolvm have the same suffix, but another format: run their container image instead");
+                        file
+                                + " is not a bundle created by 'stardust pack'. Files from smolvm have the same suffix, but another format: run their container image instead");
             }
             ByteBuffer in = little(bytes);
             if (in.getInt(HEADER_CRC_AT) != crc(bytes, HEADER_CRC_AT)) {

@@ -1,6 +1,5 @@
 package dev.stardust.vm.bundle;
 
-import dev.stardust.vm.spec.VmLimits;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -29,6 +28,7 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.StoredSave;
+import dev.stardust.vm.spec.VmLimits;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
@@ -105,12 +105,17 @@ public record PackedVm(
         public Wants {
             ports = ports.stream()
                     .map(port -> new PortForward(
-                            port.hostPort(), port.guestPort(), port.onlyLoopback() ? "127.0.0.1" : null, port.protocol()))
+                            port.hostPort(),
+                            port.guestPort(),
+                            port.onlyLoopback() ? "127.0.0.1" : null,
+                            port.protocol()))
                     .toList();
             folders = List.copyOf(folders);
             hostMode = hostMode == null ? List.of() : List.copyOf(hostMode);
             require(ports.size() <= MAX_PORTS && hostMode.size() <= MAX_PORTS && folders.size() <= VmLimits.MAX_MOUNTS);
-            List<String> paths = folders.stream().map(path -> path.replaceFirst(":ro\\z", "")).toList();
+            List<String> paths = folders.stream()
+                    .map(path -> path.replaceFirst(":ro\\z", ""))
+                    .toList();
             require(paths.stream().allMatch(path -> VolumeMount.wrongPath(path).isEmpty()));
             require(Set.copyOf(paths).size() == paths.size());
         }
@@ -127,14 +132,18 @@ public record PackedVm(
             List<PublishedPort> ports = Stream.concat(
                             vm.clusterInterface().stream().flatMap(cluster -> cluster.ports().stream()),
                             vm.hostPorts().stream()
-                                    .map(port -> new PublishedPort(port, vm.clusterInterface().isPresent())))
+                                    .map(port -> new PublishedPort(
+                                            port, vm.clusterInterface().isPresent())))
                     .toList();
             return folders.isEmpty() && ports.isEmpty()
                     ? null
                     : new Wants(
                             ports.stream().map(PublishedPort::port).toList(),
                             folders,
-                            ports.stream().filter(PublishedPort::hostMode).map(PublishedPort::key).toList());
+                            ports.stream()
+                                    .filter(PublishedPort::hostMode)
+                                    .map(PublishedPort::key)
+                                    .toList());
         }
 
         /** Returns the ports with their modes. Internal: not part of the supported API. */
@@ -397,7 +406,8 @@ public record PackedVm(
             if (wants != null && known.hasMemory()) { // A resumed guest cannot mount a host directory.
                 wants = new Wants(wants.ports(), List.of(), wants.hostMode());
             }
-            boolean none = wants == null || (wants.ports().isEmpty() && wants.folders().isEmpty());
+            boolean none =
+                    wants == null || (wants.ports().isEmpty() && wants.folders().isEmpty());
             return new PackedVm(known.made(), known.vm(), none ? null : wants, said.regionsKey(), said.policy());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(

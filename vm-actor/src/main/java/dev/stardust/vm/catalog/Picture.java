@@ -337,7 +337,10 @@ public final class Picture {
                                 + " was stopped. Start that node again");
             case DEAD ->
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "VM " + vm + " is lost: its host " + hostName(host) + " is dead. Start that host again, or run 'stardust explain " + vm + "' to see whether another host can take the VM");
+                        ErrorCode.REFUSED,
+                        "VM " + vm + " is lost: its host " + hostName(host)
+                                + " is dead. Start that host again, or run 'stardust explain " + vm
+                                + "' to see whether another host can take the VM");
         }
         return host;
     }

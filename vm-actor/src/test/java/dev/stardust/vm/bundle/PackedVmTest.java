@@ -1,8 +1,5 @@
 package dev.stardust.vm.bundle;
 
-import java.util.Collections;
-import dev.stardust.vm.network.PortForward;
-import java.util.stream.IntStream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -17,6 +14,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -25,8 +23,10 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -155,7 +155,10 @@ class PackedVmTest {
     void declarationsAreShownShortenedAndQuoted() throws BundleException {
         assertEquals(
                 "-p 80:80 ".repeat(16) + "-v /HOST/DIRECTORY:'/$(id):ro' and 496 more ports",
-                declaring(true, Collections.nCopies(512, new PortForward(80, 80, "192.0.2.1", null)), List.of("/$(id):ro"))
+                declaring(
+                                true,
+                                Collections.nCopies(512, new PortForward(80, 80, "192.0.2.1", null)),
+                                List.of("/$(id):ro"))
                         .wants()
                         .options());
     }
