@@ -172,7 +172,7 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
                 new Cost("copies of nominal size", 0, copies.nominalBytes(), vms))) {
             table.row(
                     cost.name(),
-                    mb(cost.fixedBytes()),
+                    mb((double) cost.fixedBytes()),
                     mb((double) cost.addedBytes() / vms),
                     mb(cost.of(vms)),
                     stardust.saving(cost, vms),
