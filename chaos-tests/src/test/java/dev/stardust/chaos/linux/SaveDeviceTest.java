@@ -145,7 +145,7 @@ class SaveDeviceTest {
         assertPrints("df", "mount its device");
         Operator.stopNode(host);
         assertNotEquals(0, nodes.start(host).waitFor());
-        assertPrints("doctor --data " + host.data(), "mount " + mountPoint);
+        assertPrints("doctor --data " + host.data(), "mount -a");
         mount();
         operator.startNode(host);
     }

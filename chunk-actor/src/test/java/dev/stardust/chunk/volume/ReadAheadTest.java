@@ -3,6 +3,7 @@ package dev.stardust.chunk.volume;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -11,9 +12,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 class ReadAheadTest {
     private static final int EXTENT_BYTES = 32 << 10;
@@ -123,6 +126,30 @@ class ReadAheadTest {
         cache.clear();
         tasks.get(0).run();
         assertEquals(0, aheadLoads.get());
+    }
+
+    @Test
+    @Timeout(60)
+    void clearingWaitsForALoadInProgress() throws Exception {
+        CompletableFuture<Void> loading = new CompletableFuture<>();
+        CompletableFuture<Void> release = new CompletableFuture<>();
+        cache.queue(0, (extent, address) -> {
+            loading.complete(null);
+            release.join();
+        });
+        new Thread(cache::loadQueued).start();
+        loading.join();
+
+        Thread clearing = new Thread(cache::clear);
+        clearing.start();
+        while (clearing.isAlive() && clearing.getState() != Thread.State.WAITING) {
+            Thread.sleep(1);
+        }
+        boolean waited = clearing.isAlive();
+        release.complete(null);
+        clearing.join();
+
+        assertTrue(waited, "clear() returned during a load");
     }
 
     @Test

@@ -2,9 +2,12 @@ package dev.stardust.ops.cluster;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Usage;
+import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -56,10 +59,15 @@ final class DiskUsage {
                         "volumes",
                         all.stream().mapToInt(HostUsage.Report::volumes).sum(),
                         all.stream().mapToLong(HostUsage.Report::volumeBytes).sum()),
-                type("snapshots", Kind.SNAPSHOTS, snapshot -> manifests(snapshot.stored())),
+                type(
+                        "snapshots",
+                        Kind.SNAPSHOTS,
+                        snapshot -> manifests(snapshot.stored()),
+                        snapshot -> snapshot.stored().memory()),
                 type("volume snapshots", Kind.VOLUME_SNAPSHOTS, snapshot -> Stream.of(snapshot.content())),
-                type("bases", Kind.BASES, base -> manifests(base.disks(), base.memory())),
-                type("cached boots", Kind.BOOTS, boot -> manifests(boot.spec())));
+                type("bases", Kind.BASES, base -> manifests(base.disks()), BaseEntry::memory),
+                type("cached boots", Kind.BOOTS, boot -> manifests(boot.spec()), boot -> boot.spec()
+                        .memory()));
         List<Usage.HostSpace> hosts = new ArrayList<>();
         reports.forEach((host, report) ->
                 hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes(), report.layerBytes())));
@@ -107,30 +115,41 @@ final class DiskUsage {
 
     private static Stream<String> manifests(ResolvedSpec vm) {
         return Stream.concat(
-                manifests(vm.disks(), vm.memory()),
-                vm.extras().volumes().stream().map(VolumeMount::content));
+                manifests(vm.disks()), vm.extras().volumes().stream().map(VolumeMount::content));
     }
 
-    private static Stream<String> manifests(List<ResolvedSpec.Disk> disks, String memory) {
-        return Stream.concat(disks.stream().map(ResolvedSpec.Disk::manifest), Stream.ofNullable(memory));
+    private static Stream<String> manifests(List<ResolvedSpec.Disk> disks) {
+        return disks.stream().map(ResolvedSpec.Disk::manifest);
     }
 
     private <T> Usage.TypeSpace type(String name, Kind<T> kind, Function<T, Stream<String>> manifests) {
+        return type(name, kind, manifests, object -> null);
+    }
+
+    /** @param memory returns an object's saved memory, or null */
+    private <T> Usage.TypeSpace type(
+            String name, Kind<T> kind, Function<T, Stream<String>> manifests, Function<T, String> memory) {
         Collection<T> objects = picture.all(kind).values();
-        long bytes = objects.stream()
-                .flatMap(manifests)
-                .filter(Objects::nonNull)
-                .mapToLong(manifest -> manifestBytes.computeIfAbsent(manifest, id -> dataBytes(name, id)))
-                .sum();
+        long bytes = sum(name, objects.stream().flatMap(manifests), false)
+                + sum(name, objects.stream().map(memory), true);
         return new Usage.TypeSpace(name, objects.size(), bytes);
     }
 
-    private long dataBytes(String type, String manifest) {
+    private long sum(String type, Stream<String> manifests, boolean areMemory) {
+        return manifests
+                .filter(Objects::nonNull)
+                .mapToLong(manifest -> manifestBytes.computeIfAbsent(manifest, id -> dataBytes(type, id, areMemory)))
+                .sum();
+    }
+
+    private long dataBytes(String type, String manifest, boolean isMemory) {
         ChunkId root = ChunkId.ofHex(manifest);
+        if (root.isZero()) {
+            return 0;
+        }
+        ChunkTier ring = member.chunks().tier();
         try {
-            return root.isZero()
-                    ? 0
-                    : ManifestStore.read(root, member.chunks().tier()).dataBytes();
+            return (isMemory ? PatchedManifest.read(root, ring).extents() : ManifestStore.read(root, ring)).dataBytes();
         } catch (IOException e) {
             warnings.add("one of the " + type + " is not counted: " + e.getMessage());
             return 0;

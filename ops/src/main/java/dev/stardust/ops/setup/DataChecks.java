@@ -61,7 +61,7 @@ final class DataChecks {
                         .map(path -> Finding.error(
                                 "saves",
                                 "the directory " + path + " with the saves of persistent memory is missing",
-                                "sudo mount " + ShellText.quote(path.getParent())))
+                                "sudo mount -a"))
                         .toList();
     }
 

@@ -152,6 +152,8 @@ public final class SnapshotDesk {
             return new Keeping(how.quiesce(), how.disksAlone(), how.level(), how.devices());
         }
         String parent = label.first() ? "" : SnapshotAncestry.latestMemory(picture, vm);
+        // A host that is down now may be asked to restore the snapshot before its upgrade.
+        boolean patches = picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.PATCH_LEVEL);
         return new Keeping(
                 how.quiesce(),
                 how.disksAlone(),
@@ -161,7 +163,7 @@ public final class SnapshotDesk {
                 label.part() == null ? null : true,
                 how.disksAlone() ? null : parent,
                 null,
-                picture.allHaveLevel(HostEntry.PATCH_LEVEL) ? true : null);
+                patches ? true : null);
     }
 
     /** Returns null unless the reports are wanted and the VM is running. */

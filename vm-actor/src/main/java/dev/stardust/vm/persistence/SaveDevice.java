@@ -48,7 +48,7 @@ public final class SaveDevice {
         Path link = memories.resolve(LINK);
         Path device = parent == null ? null : parent.resolve(DIRECTORY);
         if (device != null) {
-            if (Files.isSymbolicLink(link) && Files.readSymbolicLink(link).equals(device)) {
+            if (device.equals(targetOf(link))) {
                 requireMounted(link);
             }
             claim(DurableFolder.create(memories), device);
@@ -115,12 +115,18 @@ public final class SaveDevice {
     private static void relink(Path memories, Path device) throws IOException {
         for (Path saved : vms(device)) {
             Path link = memories.resolve(saved.getFileName());
-            boolean linked =
-                    Files.isSymbolicLink(link) && Files.readSymbolicLink(link).equals(saved);
-            if (!linked && (!Files.exists(link) || Files.isSameFile(link, saved))) {
+            Path target = targetOf(link);
+            // A link into another missing directory leads to newer saves than the copy on this device.
+            boolean lost = target == null || target.getParent().equals(targetOf(memories.resolve(LINK)));
+            if (!saved.equals(target) && (Files.exists(link) ? Files.isSameFile(link, saved) : lost)) {
                 AtomicFile.link(link, saved);
             }
         }
+    }
+
+    /** Returns null unless the path is a link. */
+    private static Path targetOf(Path link) throws IOException {
+        return Files.isSymbolicLink(link) ? link.resolveSibling(Files.readSymbolicLink(link)) : null;
     }
 
     /** Returns the directories of the VMs in {@code memories} or on a device, and the links to them. */
@@ -149,8 +155,8 @@ public final class SaveDevice {
 
     static IOException missing(Path device, Path memories) {
         return new IOException("the directory " + device + " with the saves of persistent memory is missing: mount its"
-                + " device. If the device is lost, run 'find " + memories
-                + " -xtype l -delete' to continue without these saves");
+                + " device. If the device is lost, run 'find \"" + memories
+                + "\" -xtype l -delete' to continue without these saves");
     }
 
     /** Returns the missing directories that a node's saves are in. */

@@ -177,6 +177,9 @@ public final class SaveDirectories implements AutoCloseable {
 
     /** Deletes a VM's saves. Fails if their device is missing, because they would stay there. */
     public void delete(String vm) throws IOException {
+        if (!used.contains(vm) && !Files.exists(memories.resolve(vm), LinkOption.NOFOLLOW_LINKS)) {
+            return; // Most VMs have no saves, and must not wait for a move that shares their lock.
+        }
         synchronized (lock(vm)) {
             SaveDevice.requireMounted(memories.resolve(vm));
             SaveMove.delete(memories.resolve(vm));

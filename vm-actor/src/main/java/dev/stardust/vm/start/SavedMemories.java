@@ -4,6 +4,7 @@ import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -143,6 +144,12 @@ public final class SavedMemories {
         for (Path file : files(SUFFIX + ArrivingFile.END)) {
             if (!running.contains(id(file))) {
                 ArrivingFile.delete(file);
+            }
+        }
+        for (Path file : files(SUFFIX)) {
+            // An older version that was asked to restore patched memory has written it without applying the patches.
+            if (Files.size(file) % PageRuns.PAGE_BYTES != 0) {
+                Files.delete(file);
             }
         }
     }

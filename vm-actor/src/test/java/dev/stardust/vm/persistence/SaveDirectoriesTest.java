@@ -139,6 +139,19 @@ class SaveDirectoriesTest {
     }
 
     @Test
+    void aStaleCopyDoesNotReplaceSavesOnAMissingDevice() throws IOException {
+        startWith(other);
+        Files.writeString(Files.createDirectories(on(fast)).resolve("save"), "stale");
+        startWith(fast);
+
+        Path unmounted = Files.move(other, root.resolve("unmounted"));
+        assertRefused("mount its device", () -> startWith(fast));
+
+        Files.move(unmounted, other);
+        assertSavedIn(on(other));
+    }
+
+    @Test
     void anotherPathToTheSameDirectoryDeletesNothing() throws IOException {
         startWith(fast);
         startWith(Files.createSymbolicLink(root.resolve("alias"), fast));
