@@ -134,8 +134,8 @@ final class ClusterAdminCommands {
                 "Back up the cluster to a bucket, or its state to a file.",
                 "A backup to a bucket is incremental, and includes images, snapshots, volumes and VM disks.",
                 "A backup file records the names and locations of everything in the cluster. It does not"
-                        + " contain disk or memory data (chunks), or the cluster key that persistent memory needs: back"
-                        + " up keys/ of one data directory separately."
+                        + " contain disk or memory data (chunks), or the cluster key that persistent memory needs: save"
+                        + " that key with 'stardust cluster export-key'."
             },
             footer = {"stardust cluster backup --to s3://acme/prod", "stardust cluster backup cluster.backup"})
     static final class Backup implements Callable<Integer> {
