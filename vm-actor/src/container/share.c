@@ -7,64 +7,85 @@
 #include "../memory/replace.h"
 
 #include <ftw.h>
+#include <limits.h>
 #include <linux/fiemap.h>
 #include <linux/fs.h>
 #include <linux/loop.h>
+#include <linux/openat2.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <time.h>
 
-enum { PAGE_BYTES = 4096, PATIENCE_S = 10, OPEN_DIRECTORIES = 32 };
+enum { PAGE_BYTES = 4096, DEADLINE_S = 30, MAX_DEPTH = 64 };
 
 static struct window {
     const char *path;
-    size_t max_files;
-    int socket; /* -1 after a failure */
+    size_t max_files, next_file;
+    int socket; /* -1 once it is finished */
+    bool awaits_confirmation;
 } windows[MAX_ITEMS];
 static int window_count;
 
+/* Has space for twice `file_limit` entries, because a layer can have millions of long paths. */
 static struct file {
     char *path;
     off_t bytes;
     ino_t inode;
 } *files;
-static size_t file_count;
+static size_t file_count, file_limit = 1;
+
+static void finish(struct window *window) {
+    close(window->socket);
+    window->socket = -1;
+}
 
 /* One VM that has exited or hangs must not keep the others from sharing. */
 static void give_up_unless(bool succeeded, struct window *window) {
     if (!succeeded) {
         dprintf(STDERR_FILENO, "%s: %m\n", window->path);
-        close(window->socket);
-        window->socket = -1;
+        finish(window);
     }
 }
 
 static void connect_window(struct window *window, const char *layer) {
     struct sockaddr_un address;
-    struct timeval patience = {.tv_sec = PATIENCE_S};
-    window->socket = new_socket(window->path, SOCK_SEQPACKET, &address);
-    setsockopt(window->socket, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-    setsockopt(window->socket, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    window->socket = new_socket(window->path, SOCK_SEQPACKET | SOCK_NONBLOCK, &address);
     give_up_unless(connect(window->socket, &address, sizeof address) == 0 && write_all(window->socket, layer, strlen(layer)), window);
-}
-
-static int add_file(const char *path, const struct stat *status, int type, struct FTW *position) {
-    (void)position;
-    if (type != FTW_F || !S_ISREG(status->st_mode) || status->st_size == 0) {
-        return 0;
-    }
-    if ((file_count & (file_count - 1)) == 0) {
-        files = reallocarray(files, 2 * file_count + 1, sizeof *files);
-    }
-    char *copy = strdup(path);
-    must(files == NULL || copy == NULL ? -1 : 0, "allocate memory");
-    files[file_count++] = (struct file){copy, status->st_size, status->st_ino};
-    return 0;
 }
 
 /* Hard links become neighbours. */
 static int largest_first(const void *first, const void *second) {
     const struct file *a = first, *b = second;
     return a->bytes != b->bytes ? (a->bytes < b->bytes ? 1 : -1) : (a->inode > b->inode) - (a->inode < b->inode);
+}
+
+/* Sorts the files, and keeps one name for each of the `file_limit` largest. */
+static void keep_largest(void) {
+    size_t kept = 0;
+    qsort(files, file_count, sizeof *files, largest_first);
+    for (size_t i = 0; i < file_count; i++) {
+        if (kept < file_limit && (kept == 0 || files[i].inode != files[kept - 1].inode)) {
+            files[kept++] = files[i];
+        } else {
+            free(files[i].path);
+        }
+    }
+    file_count = kept;
+}
+
+static int add_file(const char *path, const struct stat *status, int type, struct FTW *position) {
+    if (type == FTW_F && S_ISREG(status->st_mode) && status->st_size > 0 && strlen(path) < PATH_MAX) {
+        if (file_count == 2 * file_limit) {
+            keep_largest();
+        }
+        char *copy = strdup(path);
+        must(copy == NULL ? -1 : 0, "allocate memory");
+        files[file_count++] = (struct file){copy, status->st_size, status->st_ino};
+    }
+    /* Beyond its limit of open directories, nftw would copy whole directories into memory. */
+    return type == FTW_D && position->level >= MAX_DEPTH ? FTW_SKIP_SUBTREE : FTW_CONTINUE;
 }
 
 /* Finds a file in its layer. Returns false unless it is stored in consecutive whole pages. */
@@ -92,40 +113,77 @@ static bool send_file(int socket, int fd, struct replacement *range) {
     return sendmsg(socket, &message, 0) > 0;
 }
 
-/* Sends the file to each window that has fewer than its limit. Returns false if there is no such window. */
-static bool offer(const struct file *file, size_t rank) {
+static void send_next_file(struct window *window) {
+    const struct file *file = &files[window->next_file];
+    struct open_how how = {.flags = O_RDONLY | O_CLOEXEC, .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
     struct replacement range;
-    bool wanted = false;
-    int fd = open(file->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    bool mappable = fd >= 0 && locate(fd, file->bytes, &range);
-    for (struct window *window = windows; window < windows + window_count; window++) {
-        if (window->socket >= 0 && rank < window->max_files) {
-            wanted = true;
-            give_up_unless(!mappable || send_file(window->socket, fd, &range), window);
-        }
+    int fd = syscall(SYS_openat2, AT_FDCWD, file->path, &how, sizeof how);
+    if (fd < 0 || !locate(fd, file->bytes, &range) || send_file(window->socket, fd, &range)) {
+        window->next_file++;
+    } else {
+        give_up_unless(errno == EAGAIN, window);
     }
     close(fd);
-    return wanted;
+}
+
+static void advance(struct window *window) {
+    if (window->awaits_confirmation) {
+        give_up_unless(read_all(window->socket, &(char){0}, 1), window);
+        finish(window);
+    } else if (window->next_file < window->max_files && window->next_file < file_count) {
+        send_next_file(window);
+    } else {
+        window->awaits_confirmation = true;
+        give_up_unless(shutdown(window->socket, SHUT_WR) == 0, window);
+    }
+}
+
+static time_t now_s(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+/* Each window proceeds at its own pace, until the common deadline. */
+static void serve_windows(void) {
+    struct pollfd events[MAX_ITEMS];
+    for (time_t deadline = now_s() + DEADLINE_S, left_s; (left_s = deadline - now_s()) > 0;) {
+        bool unfinished = false;
+        for (int i = 0; i < window_count; i++) {
+            events[i] = (struct pollfd){.fd = windows[i].socket, .events = windows[i].awaits_confirmation ? POLLIN : POLLOUT};
+            unfinished |= windows[i].socket >= 0;
+        }
+        if (!unfinished) {
+            return;
+        }
+        must(poll(events, window_count, left_s * 1000), "wait for the VMs");
+        for (int i = 0; i < window_count; i++) {
+            if (events[i].revents != 0) {
+                advance(&windows[i]);
+            }
+        }
+    }
+    for (int i = 0; i < window_count; i++) {
+        errno = ETIMEDOUT;
+        give_up_unless(windows[i].socket < 0, &windows[i]);
+    }
 }
 
 /* The mount is attached nowhere. It shares its superblock with the containers, and lasts while a window maps one of its files. */
 static void replace_in_windows(int loop, const char *layer) {
     must(fchdir(mounts_open_layer(loop)), "enter the layer");
-    nftw(".", add_file, OPEN_DIRECTORIES, FTW_PHYS);
-    qsort(files, file_count, sizeof *files, largest_first);
+    for (int i = 0; i < window_count; i++) {
+        file_limit = windows[i].max_files > file_limit ? windows[i].max_files : file_limit;
+    }
+    files = calloc(file_limit, 2 * sizeof *files);
+    must(files == NULL ? -1 : 0, "allocate memory");
+    nftw(".", add_file, MAX_DEPTH + 1, FTW_PHYS | FTW_ACTIONRETVAL);
+    keep_largest();
     must(setegid(REPLACING_GROUP), "change the group");
     for (int i = 0; i < window_count; i++) {
         connect_window(&windows[i], basename(layer));
     }
-    for (size_t i = 0, rank = 0; i < file_count; i++) {
-        bool repeated = i > 0 && files[i].inode == files[i - 1].inode;
-        if (!repeated && !offer(&files[i], rank++)) {
-            break;
-        }
-    }
-    for (struct window *window = windows; window < windows + window_count; window++) {
-        give_up_unless(window->socket < 0 || (shutdown(window->socket, SHUT_WR) == 0 && read_all(window->socket, &(char){0}, 1)), window);
-    }
+    serve_windows();
 }
 
 int share_layer(char **arguments) {

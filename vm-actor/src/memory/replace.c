@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -17,7 +18,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { STACK_BYTES = 64 << 10 };
+enum { STACK_BYTES = 64 << 10, PAGE_BYTES = 4096 };
 
 struct replacer {
     char *window, *list;
@@ -43,6 +44,21 @@ static ssize_t receive(int sender, struct replacement *range, int *file) {
     return length;
 }
 
+/* A failed MAP_FIXED can unmap the range. The guest would then read whatever the process maps there next. */
+static bool replace(const struct replacer *replacer, size_t offset, size_t bytes, int file) {
+    char *at = replacer->window + offset;
+    if (mmap(at, bytes, PROT_READ, MAP_FIXED | MAP_SHARED, file, 0) != MAP_FAILED) return true;
+    struct window *layers = window_open(replacer->list);
+    bool restored = layers && window_map(layers, replacer->window, offset, offset + bytes);
+    /* At vm.max_map_count both calls fail, but leave the old mapping. msync fails only if there is a hole. */
+    if (!restored && msync(at, bytes, MS_ASYNC) < 0) {
+        fputs("cannot restore the DAX window after a failed mapping. Check the host's free memory, and restart the VM\n", stderr);
+        _exit(1);
+    }
+    window_close(layers);
+    return false;
+}
+
 static void replace_files(const struct replacer *replacer, int sender) {
     char name[NAME_MAX + 1] = "";
     struct ucred peer;
@@ -57,7 +73,7 @@ static void replace_files(const struct replacer *replacer, int sender) {
         ssize_t length = receive(sender, &range, &file);
         if (length == 0) send(sender, "", 1, MSG_NOSIGNAL);
         mapped = length == sizeof range && file >= 0 && range.offset <= bytes && range.bytes <= bytes - range.offset
-              && mmap(replacer->window + start + range.offset, range.bytes, PROT_READ, MAP_FIXED | MAP_SHARED, file, 0) != MAP_FAILED;
+              && range.offset % PAGE_BYTES == 0 && replace(replacer, start + range.offset, range.bytes, file);
         close(file);
     }
 }

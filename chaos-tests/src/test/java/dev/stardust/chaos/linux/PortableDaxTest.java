@@ -2,6 +2,7 @@ package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.soak.DensityWalk;
@@ -70,7 +71,7 @@ class PortableDaxTest {
 
     @Test
     void containerAndVmShareOneCopyOfALayer() throws Exception {
-        ContainerRequirements.assumeContainers();
+        assumeSharing();
         importImage(SHARED_MIB);
         out("run -d --name dense --host node-1 dense");
         pair.shell("dense", "cat /srv/data >/dev/null");
@@ -78,11 +79,13 @@ class PortableDaxTest {
         awaitOneCopy("dense");
 
         out("rm --force " + CONTAINER);
+        out("run -d --name dense-copy --host node-1 dense");
         out("prune");
+        pair.shell("dense-copy", DensityWalk.VERIFY_LAYERS);
         pair.shell("dense", DensityWalk.VERIFY_LAYERS);
         out("rm --force dense");
         String loops = "grep -ls " + pair.first().data() + " /sys/block/loop*/loop/backing_file; true";
-        LocalCluster.await("the VM has released the layer's loop device", PortableNodes.LIMIT_MS, () -> External.run(
+        LocalCluster.await("no VM keeps the layer's loop device", PortableNodes.LIMIT_MS, () -> External.run(
                         60, List.of("sh", "-c", loops))
                 .isBlank());
     }
@@ -90,7 +93,7 @@ class PortableDaxTest {
     @Test
     @Tag("soak")
     void vmSharesLayersWithAnOlderContainerThroughEveryOperation() throws Exception {
-        ContainerRequirements.assumeContainers();
+        assumeSharing();
         importImage(SHARED_MIB);
         startContainer();
         DensityWalk walk = new DensityWalk(this::out);
@@ -108,6 +111,14 @@ class PortableDaxTest {
         startContainer();
         out("run -d --name dense-copy --host node-1 dense");
         awaitOneCopy("dense-copy");
+    }
+
+    private void assumeSharing() throws Exception {
+        ContainerRequirements.assumeContainers();
+        assumeFalse(
+                Set.of("tmpfs", "ramfs")
+                        .contains(Files.getFileStore(pair.first().data()).type()),
+                "not run here: the data directory is in memory, so VMs and containers do not share layers");
     }
 
     private void startContainer() throws Exception {

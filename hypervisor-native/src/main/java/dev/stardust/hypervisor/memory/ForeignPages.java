@@ -3,12 +3,12 @@ package dev.stardust.hypervisor.memory;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 
 /**
  * Finds and copies the pages that another process has modified in its private mapping of a file. This process needs
@@ -44,16 +44,16 @@ public final class ForeignPages {
         return new ForeignPages(pid, find(pid, name), sizeBytes);
     }
 
-    /** Returns the address at which a process has mapped the start of the file with that name. */
+    /** Returns the address at which a process has mapped the start of the file with that name as RAM. */
     static long find(long pid, String file) throws IOException {
-        List<String> maps = Files.readAllLines(Path.of("/proc/" + pid + "/maps"), StandardCharsets.ISO_8859_1);
         String name = new String(file.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
-        for (String line : maps) {
-            if (line.endsWith(" " + name)) {
-                String[] range = line.substring(0, line.indexOf(' ')).split("-", 2);
-                long first = Long.parseUnsignedLong(range[0], 16);
-                if (Long.parseUnsignedLong(line.split(" ", 4)[2], 16) == 0) {
-                    return first;
+        try (InputStream in = Files.newInputStream(Path.of("/proc/" + pid + "/maps"))) {
+            MapsReader lines = new MapsReader(in);
+            for (String line; (line = lines.readLine()) != null; ) {
+                if (line.endsWith(" " + name)
+                        && !MapsReader.isReadOnlyShared(line)
+                        && Long.parseUnsignedLong(line.split(" ", 4)[2], 16) == 0) {
+                    return Long.parseUnsignedLong(line, 0, line.indexOf('-'), 16);
                 }
             }
         }

@@ -1,8 +1,7 @@
 package dev.stardust.hypervisor.memory;
 
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,22 +16,31 @@ import java.util.List;
  * @param proportional the resident bytes, with each page divided among its users (PSS)
  * @param anonymous the resident bytes that belong to no file, including copies of a file's pages
  * @param merged the anonymous bytes that KSM has merged
+ * @param readOnlyShared whether this may be a file of an image, whose name can imitate that of guest RAM
  */
-public record Mapping(long begin, String name, long resident, long proportional, long anonymous, long merged) {
-    /** More than a legitimate process has. The limit protects against a compromised QEMU that creates many mappings. */
-    private static final int MAX_MAPPINGS = 30_000;
+public record Mapping(
+        long begin,
+        String name,
+        long resident,
+        long proportional,
+        long anonymous,
+        long merged,
+        boolean readOnlyShared) {
+    /**
+     * Protects against a compromised QEMU that creates many mappings. The DAX windows of a legitimate process have up to
+     * half as many; see {@code LayerSharing}.
+     */
+    private static final int MAX_MAPPINGS = 100_000;
 
     /** Reads the mappings of a pid or of "self" that have resident pages. Takes a few milliseconds per GiB. */
     public static List<Mapping> of(String process) throws IOException {
-        // Names may hold any bytes.
-        try (BufferedReader lines =
-                Files.newBufferedReader(Path.of("/proc", process, "smaps"), StandardCharsets.ISO_8859_1)) {
-            return parse(lines);
+        try (InputStream in = Files.newInputStream(Path.of("/proc", process, "smaps"))) {
+            return parse(new MapsReader(in));
         }
     }
 
     /** Each mapping has a line {@code begin-end rights offset device inode name}, its sizes, and its flags. */
-    static List<Mapping> parse(BufferedReader lines) throws IOException {
+    static List<Mapping> parse(MapsReader lines) throws IOException {
         List<Mapping> all = new ArrayList<>();
         for (int count = 0; count < MAX_MAPPINGS; count++) {
             String header = lines.readLine();
@@ -47,7 +55,7 @@ public record Mapping(long begin, String name, long resident, long proportional,
         return all;
     }
 
-    private static Mapping parse(String header, BufferedReader lines) throws IOException {
+    private static Mapping parse(String header, MapsReader lines) throws IOException {
         long resident = 0;
         long proportional = 0;
         long anonymous = 0;
@@ -72,7 +80,8 @@ public record Mapping(long begin, String name, long resident, long proportional,
                 resident,
                 proportional,
                 anonymous,
-                merged);
+                merged,
+                MapsReader.isReadOnlyShared(header));
     }
 
     private static long bytes(String line, String field, long otherwise) {
@@ -85,6 +94,6 @@ public record Mapping(long begin, String name, long resident, long proportional,
 
     /** Returns whether this maps the memory file (memfd) of a guest. */
     public boolean isGuestFile() {
-        return name.startsWith("/memfd:" + GuestMemory.FILE_NAME);
+        return !readOnlyShared && name.startsWith("/memfd:" + GuestMemory.FILE_NAME);
     }
 }

@@ -62,6 +62,9 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
 
     private static boolean isGuest(Mapping mapping) {
         String name = mapping.name();
+        if (mapping.readOnlyShared()) {
+            return false;
+        }
         return mapping.isGuestFile()
                 || name.endsWith(BASE)
                 || name.endsWith(BASE + ".arriving")

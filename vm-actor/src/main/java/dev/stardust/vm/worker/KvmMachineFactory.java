@@ -97,7 +97,9 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
                 }
             }
         }
-        WindowReplacer.attach(window, files, spec.folder());
+        if (!isConfined() || Protocol.RECEIVES_FILES.equals(System.getProperty(Protocol.CONFINED))) {
+            WindowReplacer.attach(window, files, spec.folder());
+        }
         return new DevicePart(DaxWindow.DEVICE, new PmemDevice(window));
     }
 

@@ -54,6 +54,9 @@ final class Protocol {
 
     static final String CONNECTS = "connects";
 
+    /** The value that allows recvmsg(2), by which a DAX window receives the files of a container's mount. */
+    static final String RECEIVES_FILES = "receives-files";
+
     /** The values for workers that start QEMU. A worker for one QEMU installs the strict filter once that QEMU runs. */
     static final String STARTS_MANY = "starts-many";
 

@@ -102,7 +102,10 @@ final class WorkerProcess {
         if (use.qemu()) {
             return use.only() == null ? Protocol.STARTS_MANY : Protocol.STARTS_ONE;
         }
-        return use.only() != null && use.only().devices().connects() ? Protocol.CONNECTS : "all";
+        if (use.receivesFiles()) {
+            return Protocol.RECEIVES_FILES;
+        }
+        return use.only().devices().connects() ? Protocol.CONNECTS : "all";
     }
 
     /**

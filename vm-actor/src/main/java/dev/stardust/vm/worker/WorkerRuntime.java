@@ -4,6 +4,7 @@ import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.sandbox.Seccomp;
+import dev.stardust.hypervisor.sandbox.Syscall;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.qemu.Accelerator;
@@ -83,9 +84,12 @@ public final class WorkerRuntime {
 
     private static Seccomp filter(String confined) {
         boolean starts = confined.equals(Protocol.STARTS_ONE) || confined.equals(Protocol.STARTS_MANY);
-        return starts
-                ? WorkerSyscalls.filterOfStarter()
-                : WorkerSyscalls.filter(confined.equals(Protocol.CONNECTS), Boolean.getBoolean(Protocol.ARRIVES));
+        if (starts) {
+            return WorkerSyscalls.filterOfStarter();
+        }
+        Seccomp filter =
+                WorkerSyscalls.filter(confined.equals(Protocol.CONNECTS), Boolean.getBoolean(Protocol.ARRIVES));
+        return confined.equals(Protocol.RECEIVES_FILES) ? filter.allow(Syscall.RECVMSG) : filter;
     }
 
     static void run(Path workerDir, Map<String, WorkerOp> extensions, MachineFactory factory)

@@ -73,6 +73,7 @@ public final class WorkerSwitch implements AutoCloseable {
                 .qemu(spec.qemu())
                 .persistent(spec.persistent())
                 .layout(spec.layout())
+                .window(next.window())
                 .build();
         run(() -> {
             target = workers.spawn(

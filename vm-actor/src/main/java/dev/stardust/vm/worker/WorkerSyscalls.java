@@ -150,8 +150,6 @@ final class WorkerSyscalls {
                         Syscall.GETSOCKOPT,
                         Syscall.RECVFROM,
                         Syscall.SHUTDOWN)
-                // A DAX window receives the files of a container's mount as descriptors.
-                .allow(Syscall.RECVMSG)
                 // Makes a socket accessible only to its owner.
                 .allowIf(Syscall.FCHMOD, 1, 0600)
                 // Without an address, data can go only to the connected peer.

@@ -55,7 +55,17 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
     boolean isLike(WorkerUse other) {
         return only.qemu() == other.only.qemu()
                 && only.devices().connects() == other.only.devices().connects()
+                && receivesFiles() == other.receivesFiles()
                 && WorkerSettings.heap(this).equals(WorkerSettings.heap(other));
+    }
+
+    /**
+     * Whether a KVM worker may receive descriptors for its DAX windows. A worker that can connect may not, because the
+     * host's services would pass it theirs.
+     */
+    boolean receivesFiles() {
+        return !qemu
+                && (only == null || (only.window() != null && !only.devices().connects()));
     }
 
     /** Describes a dedicated or shared worker for that VM. */

@@ -54,6 +54,7 @@ enum BreakOut {
             t -> unix(t.data("other.sock"), 1, (fd, to) -> call(42, fd, to, SocketAttempt.ADDRESS_BYTES))),
     SEND_TO_A_UNIX_SOCKET(
             t -> unix(t.data("other.sock"), 2, (fd, to) -> call(44, fd, to, 1, 0, to, SocketAttempt.ADDRESS_BYTES))),
+    RECEIVE_A_DESCRIPTOR(t -> call(47, -1, 0, 0)),
 
     // Other processes.
     KILL(t -> call(62, t.pid(), 0)),

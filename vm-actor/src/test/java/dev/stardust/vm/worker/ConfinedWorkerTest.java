@@ -75,6 +75,7 @@ class ConfinedWorkerTest {
             Map.entry(BreakOut.NEW_PROCESS_BY_CLONE3, Set.of(EINVAL)),
             Map.entry(BreakOut.IPV6_SOCKET, Set.of(0, EAFNOSUPPORT)),
             Map.entry(BreakOut.SEND_TO_A_UNIX_SOCKET, Set.of(EPROTOTYPE)),
+            Map.entry(BreakOut.RECEIVE_A_DESCRIPTOR, Set.of(EBADF)),
             Map.entry(BreakOut.READ_MEMORY, Set.of(EFAULT)),
             Map.entry(BreakOut.THREAD_IN_A_NAMESPACE, Set.of(EINVAL)),
             Map.entry(BreakOut.ENTER_A_NAMESPACE, Set.of(EBADF)),
@@ -215,6 +216,7 @@ class ConfinedWorkerTest {
         RemoteMachine machine = machine(true, true, new Devices(List.of(), Map.of("vsock", TextNode.valueOf("/v"))));
         assertEquals(0, attempt(machine, BreakOut.CONNECT_TO_A_UNIX_SOCKET));
         assertEquals(EPERM, attempt(machine, BreakOut.SEND_TO_A_UNIX_SOCKET));
+        assertEquals(EPERM, attempt(machine, BreakOut.RECEIVE_A_DESCRIPTOR));
         assertEquals(EPERM, attempt(machine, BreakOut.TCP_SOCKET));
     }
 

@@ -16,7 +16,7 @@ import java.util.Random;
 
 /** A layer file on a read-only loop device, as a container leaves it. */
 record LoopLayer(Path file, String device) implements AutoCloseable {
-    /** Builds a layer with three files and a hard link. Ends the test as "not run here" if the host cannot mount it. */
+    /** Builds a layer with files of three sizes and a hard link. Ends the test as "not run here" if the host cannot mount it. */
     static LoopLayer attach(Path file, Path scratch) throws IOException {
         assumeTrue(
                 "root".equals(System.getProperty("user.name"))
@@ -29,7 +29,9 @@ record LoopLayer(Path file, String device) implements AutoCloseable {
         Path tree = Files.createDirectory(scratch.resolve("tree"));
         Files.createLink(tree.resolve("large-link"), Files.write(tree.resolve("large"), content));
         Files.write(tree.resolve("medium"), Arrays.copyOfRange(content, 7, 9_000));
-        Files.writeString(tree.resolve("small"), "text");
+        for (int i = 0; i < 20; i++) {
+            Files.writeString(tree.resolve("small" + i), "text" + i);
+        }
         run("mkfs.erofs", "-Enoinline_data", file.toString(), tree.toString());
         return new LoopLayer(file, run(Tool.ofSystem("losetup"), "--read-only", "--find", "--show", file.toString()));
     }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.container.host;
 
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.cluster.background.Background;
@@ -9,8 +10,10 @@ import dev.stardust.hypervisor.libc.PageCache;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.driver.host.DriverContext;
+import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerSettings;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -24,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -40,7 +44,9 @@ public final class LayerSharing {
     /** The shim's limit. */
     private static final int WINDOWS_PER_CALL = 128;
 
+    /** For one process. The memory scan must reach all its mappings; see {@code Mapping.MAX_MAPPINGS}. */
     private static final int MAX_FILES = 16_384;
+
     private static final int PAGE_BYTES = 4096;
 
     /** Looks up the VMs of this host. */
@@ -66,6 +72,7 @@ public final class LayerSharing {
     private long passes;
     private Set<Mount> lastMounts = Set.of();
     private Map<Listener, Window> windows = Map.of();
+    private Map<RemoteMachine, List<String>> containerLayers = Map.of();
     private final Map<Mount, Set<Listener>> shared = new HashMap<>();
 
     LayerSharing(DriverContext node, Specs specs, ContainerLauncher launcher) {
@@ -74,14 +81,11 @@ public final class LayerSharing {
         this.launcher = launcher;
     }
 
-    /** An encrypted host has its layer files in memory anyway, so windows that mapped the mount would add a copy. */
     void start() {
         if (HostSystem.IS_LINUX && ProcessUser.isRoot()) {
             var unused = lane.every(INTERVAL_MS, "share image layers", () -> {
                 try {
-                    if (!node.disks().layerFiles().areInMemory()) {
-                        reconcile();
-                    }
+                    reconcile();
                 } catch (IOException e) {
                     LOG.debug("cannot inspect the mounted image layers: {}", e.toString());
                 }
@@ -92,6 +96,13 @@ public final class LayerSharing {
     /** Acts only on what the previous pass has seen too. Short commands thus keep the layer file's warm cache. */
     private void reconcile() throws IOException {
         Set<Mount> mounts = mounts();
+        // On tmpfs, as on an encrypted host, the layer files stay in memory. Mapping the mount would add a copy.
+        if (!mounts.isEmpty() && !PageCache.isDroppable(DataLayout.layerFiles(node.data()))) {
+            return;
+        }
+        // VMs keep a mount after its last container has exited. Further VMs would keep it forever.
+        Set<String> used = mounts.isEmpty() ? Set.of() : layersOfContainers();
+        mounts.removeIf(mount -> !used.contains(mount.layer()));
         Set<Mount> lasting = new HashSet<>(lastMounts);
         Set<Listener> known = windows.keySet();
         lasting.retainAll(mounts);
@@ -143,6 +154,34 @@ public final class LayerSharing {
         return mounts;
     }
 
+    private Set<String> layersOfContainers() {
+        Map<RemoteMachine, List<String>> found = new HashMap<>();
+        for (String vm : node.workers().vms()) {
+            RemoteMachine machine = node.workers().machine(vm).orElse(null);
+            try {
+                if (machine != null && containerLayers.containsKey(machine)) {
+                    found.put(machine, containerLayers.get(machine));
+                } else if (machine != null) {
+                    ResolvedSpec spec = specs.of(vm).orElse(null);
+                    if (spec != null) {
+                        found.put(machine, spec.hypervisor() == Hypervisor.CONTAINER ? layers(spec) : List.of());
+                    }
+                }
+            } catch (IOException e) {
+                LOG.debug("cannot list the layers of {}: {}", vm, e.toString());
+            }
+        }
+        containerLayers = found;
+        return found.values().stream().flatMap(List::stream).collect(Collectors.toSet());
+    }
+
+    private List<String> layers(ResolvedSpec container) throws IOException {
+        LayerFiles files = node.disks().layerFiles();
+        return files.parts(ChunkId.ofHex(container.disks().get(0).manifest())).parts().stream()
+                .map(part -> files.file(part).getFileName().toString())
+                .toList();
+    }
+
     private Map<Listener, Window> windows() {
         Map<Listener, Window> found = new HashMap<>();
         for (String vm : node.workers().vms()) {
@@ -165,7 +204,8 @@ public final class LayerSharing {
     /** A file can add two mappings to the hypervisor's process. Its windows get half of the kernel's limit. */
     private Window describe(String vm) throws IOException {
         ResolvedSpec spec = specs.of(vm).orElse(null);
-        DaxWindow files = spec == null ? null : node.requests().windows().describe(spec);
+        DaxWindow files =
+                spec == null || spec.strict() ? null : node.requests().windows().describe(spec);
         if (files == null) {
             return null;
         }
@@ -173,7 +213,7 @@ public final class LayerSharing {
                 node.hypervisors().preferred(spec) == Hypervisor.QEMU ? 1 : WorkerSettings.DEFAULT_MAX_MACHINES;
         long mappings = Long.parseLong(
                 Files.readAllLines(Path.of("/proc/sys/vm/max_map_count")).get(0));
-        return new Window(files, Math.min(MAX_FILES, mappings / 4 / perProcess));
+        return new Window(files, Math.min(MAX_FILES, mappings / 4) / perProcess);
     }
 
     /** Returns 0 if the window does not show the layer. */
