@@ -113,7 +113,8 @@ class PortableTransferTest {
         pair.shell("busy", random("/m/kept", 4) + random("/cached", 24) + random("/m/freed", 48) + "rm /m/freed");
         String kept = pair.shell("busy", "md5sum /m/kept");
         String cached = pair.shell("busy", "md5sum </cached");
-        JsonNode plain = migrate("busy", "--bandwidth", "12MiB/s");
+        // The guest lists its free pages while the copy runs. On a busy host, a faster link overtakes that list.
+        JsonNode plain = migrate("busy", "--bandwidth", "4MiB/s");
         // Skipping free pages needs the write tracking of Linux 6.7.
         long freedMib =
                 Runtime.Version.parse(System.getProperty("os.version").replaceFirst("^(\\d+(\\.[1-9]\\d*)?).*", "$1"))

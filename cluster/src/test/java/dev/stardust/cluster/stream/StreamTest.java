@@ -165,7 +165,7 @@ class StreamTest {
     void preallocatedStreamSurvivesFullDisk() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
         Path small = Files.createDirectory(folder.resolve("small"));
-        run("mount", "-t", "tmpfs", "-o", "size=80m", "tmpfs", small.toString());
+        run("mount", "-t", "tmpfs", "-o", "size=44m", "tmpfs", small.toString());
         try (AeronDriver driver = AeronDriver.start(small.resolve("aeron"));
                 StreamTransport both =
                         StreamTransport.connect(driver.folder(), freeEndpoint()).reserving();

@@ -49,8 +49,11 @@ class MappingTest {
             assertThrows(IOException.class, () -> ForeignPages.find(pid, "forged"));
             assertThrows(IOException.class, () -> ForeignPages.find(pid, file.toString()));
             ByteBuffer ram = channel.map(FileChannel.MapMode.PRIVATE, 0, 1);
-            assertEquals(Libc.address(ram), ForeignPages.find(pid, file.toString()));
-            Reference.reachabilityFence(List.of(readOnly, ram));
+            try {
+                assertEquals(Libc.address(ram), ForeignPages.find(pid, file.toString()));
+            } finally {
+                Reference.reachabilityFence(List.of(readOnly, ram));
+            }
         }
     }
 
