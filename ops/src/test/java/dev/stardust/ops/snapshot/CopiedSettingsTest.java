@@ -160,6 +160,7 @@ class CopiedSettingsTest {
             entry("snapshots.how.devices", "only for single snapshots"),
             entry("snapshots.how.withoutDisks", "only for single snapshots"),
             entry("snapshots.how.parent", "only for single snapshots"),
+            entry("snapshots.how.patches", "the scheduler sets it for each snapshot"),
             entry("snapshots.how.withoutVolumes", "only for backups"),
             entry("spec.base", "saved state"),
             entry("spec.memory", "saved state"),
