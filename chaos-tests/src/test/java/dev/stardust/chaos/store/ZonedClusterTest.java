@@ -184,7 +184,12 @@ class ZonedClusterTest {
     @Order(7)
     void checkNamesLostDataAndAnImportRepairsIt() throws Exception {
         operator.out("run --name victim --memory 32MiB --host node-3 --image doomed --args disk_read=0");
-        for (StoredCopy copy : copiesOf("doomed").ceilingEntry(IMAGE_BYTES / 2).getValue()) {
+        // The VM's host reports only the loss of a chunk that it holds, and the holders depend on the random host ids.
+        List<StoredCopy> copies = copiesOf("doomed").descendingMap().values().stream()
+                .filter(chunk -> hostsOf(chunk).contains("node-3"))
+                .findFirst()
+                .orElseThrow();
+        for (StoredCopy copy : copies) {
             copy.flipPayloadBit();
         }
         Cli.Answer check = operator.type("cluster check");
