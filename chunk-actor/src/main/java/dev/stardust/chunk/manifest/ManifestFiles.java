@@ -6,6 +6,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 
 /**
@@ -32,9 +33,11 @@ public final class ManifestFiles {
     /** Writes saved memory to a file, atomically. */
     public static void copy(ChunkTier chunks, PatchedManifest manifest, Path target) throws IOException {
         Set<ChunkId> missing = new LinkedHashSet<>();
-        for (ChunkId id : manifest.chunks().toList()) {
-            if (!chunks.seemsToHave(id)) {
-                missing.add(id);
+        for (Manifest part : List.of(manifest.extents(), manifest.patches())) {
+            for (int i = 0; i < part.count(); i++) {
+                if (!chunks.seemsToHave(part.id(i))) {
+                    missing.add(part.id(i));
+                }
             }
         }
         chunks.await(missing);

@@ -130,14 +130,8 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
         return Stream.concat(Stream.of(extents.id(extent)), patchesOf(extent).mapToObj(patches::id));
     }
 
-    /** Returns the chunks of all extents. */
-    public Stream<ChunkId> chunks() {
-        return Stream.of(extents, patches)
-                .flatMap(part -> IntStream.range(0, part.count()).mapToObj(part::id));
-    }
-
     /** Returns the numbers of the patches within an extent. */
-    public IntStream patchesOf(int extent) {
+    private IntStream patchesOf(int extent) {
         return IntStream.range(firstPatchOf(extent), patches.firstEndingAfter(extents.end(extent)));
     }
 

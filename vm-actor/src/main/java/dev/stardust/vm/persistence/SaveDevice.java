@@ -171,10 +171,8 @@ public final class SaveDevice {
     }
 
     static Optional<Path> missingDevice(Path entry) throws IOException {
-        if (!Files.isSymbolicLink(entry)) {
-            return Optional.empty();
-        }
-        Path target = entry.resolveSibling(Files.readSymbolicLink(entry));
-        return Optional.of(entry.endsWith(LINK) ? target : target.getParent()).filter(Files::notExists);
+        return Optional.ofNullable(targetOf(entry))
+                .map(target -> entry.endsWith(LINK) ? target : target.getParent())
+                .filter(Files::notExists);
     }
 }
