@@ -148,7 +148,8 @@ member deploy app.yaml
 eventually mark app-1
 uses_class_archives
 second=(--data /var/lib/stardust-2)
-stardust up "${second[@]}" --name node-2 --port-base 7710 --join 127.0.0.1 --token "$(member cluster token --format '{{.token}}')"
+stardust up "${second[@]}" --name node-2 --port-base 7710 --downtime-limit-ms 8000 \
+  --join 127.0.0.1 --token "$(member cluster token --format '{{.token}}')"
 member migrate app-1 --to node-2
 prints node-2 member inspect app-1 --format '{{.host}}'
 never_restarted app-1
