@@ -24,7 +24,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,12 +44,6 @@ class TurnsTest {
     Path dir;
 
     private final List<DynamicTest> tests = new ArrayList<>();
-    private final MemoryNet net = new MemoryNet();
-
-    @AfterEach
-    void stop() {
-        net.close();
-    }
 
     /** Each request queue is filled with many identical requests. */
     @TestFactory
@@ -59,9 +52,9 @@ class TurnsTest {
         add("blk", 0, chain -> chain.readable(blockHeader()).writable(512).writable(1), TurnsTest::disk);
         add("console input", 0, chain -> chain.writable(8), TurnsTest::console);
         add("console output", 1, chain -> chain.readable(new byte[8]), TurnsTest::console);
-        add("net receive", 0, chain -> chain.writable(2000), this::network);
-        add("net transmit", 1, chain -> chain.readable(new byte[100]), this::network);
-        add("net control", 2, chain -> chain.readable(new byte[3]).writable(1), this::network);
+        add("net receive", 0, chain -> chain.writable(2000), TurnsTest::network);
+        add("net transmit", 1, chain -> chain.readable(new byte[100]), TurnsTest::network);
+        add("net control", 2, chain -> chain.readable(new byte[3]).writable(1), TurnsTest::network);
         add("rng", 0, chain -> chain.writable(8), () -> new RngDevice(RateLimit.NONE));
         add("scsi", 2, chain -> chain.readable(scsiHeader()).writable(108), TurnsTest::cd);
         add("vsock", 1, chain -> chain.readable(new byte[44]), () -> new VsockDevice(3, dir.resolve("v")));
@@ -80,7 +73,8 @@ class TurnsTest {
         return new ConsoleDevice(new QuietBackend());
     }
 
-    private VirtioDevice network() {
+    private static VirtioDevice network() {
+        MemoryNet net = new MemoryNet();
         for (int i = 0; i < REQUESTS; i++) {
             net.arrive(new byte[100]);
         }
