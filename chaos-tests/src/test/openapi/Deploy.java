@@ -25,7 +25,7 @@ public final class Deploy {
                 .name("generated")
                 .addVmsItem(new VmSpec().name("generated-1").memory("32MiB").cmdline("rate_mibs=0"));
         List<ApiJobState> jobs = List.of(
-                new DeploymentsApi(client).deploymentsDeploy(file, false, null, null, null),
+                new DeploymentsApi(client).deploymentsDeploy(file, false, null, null, null, null, null),
                 vms.vmsRun(new RunSpec().name("generated-2").memory("32MiB").cmdline("rate_mibs=0")));
         for (ApiJobState job : jobs) {
             do {

@@ -16,6 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Rebalancing of real guests. It needs two otherwise idle CPUs: node-2 runs on the second, and the others on the first. */
+@Tag("alone")
 @Tag("soak")
 @Timeout(900)
 class CpuRebalanceTest {
