@@ -129,7 +129,7 @@ public final class Upkeep {
      * The migrations that rebalance the cluster, either planned or done.
      *
      * @param automatic whether automatic rebalancing is enabled
-     * @param staying why other VMs on overloaded hosts are not moved
+     * @param staying why other VMs are not moved despite their host's load or their placement rules
      */
     public record Balance(boolean automatic, List<Shift> moves, Map<String, String> staying) {}
 

@@ -52,7 +52,7 @@ public record Balance(HostDesk hosts) {
     /**
      * The proposed migrations.
      *
-     * @param staying by VM name, why other VMs on the overloaded hosts are not migrated
+     * @param staying by VM name, why other VMs are not migrated despite their host's load or their placement rules
      */
     public record Proposal(List<RebalancePlan.Step> moves, Map<String, String> staying) {}
 
@@ -163,9 +163,17 @@ public record Balance(HostDesk hosts) {
                                             ? measured.put(name, found)
                                             : staying.put(name, Causes.text(failure)))));
         });
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
-                .thenApply(done -> new Proposal(
-                        RebalancePlan.of(all, zones, List.copyOf(measured.values()), most, packs), staying));
+        return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new)).thenApply(done -> {
+            List<RebalancePlan.Step> moves = RebalancePlan.of(all, zones, List.copyOf(measured.values()), most, packs);
+            // A measured candidate stands for all VMs that share its volumes.
+            measured.keySet()
+                    .forEach(name -> MovePlan.sharingVolumes(picture, name).forEach(guessed::remove));
+            guessed.putAll(measured);
+            RebalancePlan.blocked(all, zones, guessed, moves)
+                    .forEach((name, why) ->
+                            staying.putIfAbsent(name, fixedBy(picture, name).orElse(why)));
+            return new Proposal(moves, staying);
+        });
     }
 
     /** Measures VMs that share volumes as one candidate, which has the name of the first. */

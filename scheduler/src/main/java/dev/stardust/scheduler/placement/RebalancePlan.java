@@ -107,9 +107,64 @@ public final class RebalancePlan {
         return new RebalancePlan(zones).plan(hosts, candidates, most, packs);
     }
 
-    private List<Step> plan(List<HostView> hosts, List<Candidate> candidates, int most, boolean packs) {
+    /**
+     * Explains, by VM name, the moves that placement rules still call for after the steps, but that no host can take.
+     * Internal: not part of the supported API.
+     *
+     * @param vms by name, including the VMs of the steps
+     */
+    public static Map<String, String> blocked(
+            List<HostView> hosts, ZoneCounts zones, Map<String, Candidate> vms, List<Step> steps) {
+        RebalancePlan plan = new RebalancePlan(zones);
+        Map<String, HostView> open = open(hosts);
+        Map<String, Candidate> left = new TreeMap<>(vms);
+        for (Step step : steps) {
+            plan.apply(open, left.remove(step.vm()).demand(), open.get(step.from()), open.get(step.to()));
+        }
+        Map<String, String> reasons = new TreeMap<>();
+        left.forEach((name, vm) -> plan.whyBlocked(vm, open).ifPresent(why -> reasons.put(name, why)));
+        return reasons;
+    }
+
+    private Optional<String> whyBlocked(Candidate vm, Map<String, HostView> open) {
+        HostView from = open.get(vm.host());
+        Demand demand = vm.demand();
+        if (from == null || meetsRules(demand, from)) {
+            return Optional.empty();
+        }
+        List<Offer> wanted = open.values().stream()
+                .filter(to ->
+                        !to.id().equals(from.id()) && to.lacks(demand.rules().require()) == 0)
+                .flatMap(to -> offer(vm, from, to).stream())
+                .filter(offer -> offer.reason() != Reason.MEMORY)
+                .toList();
+        if (wanted.isEmpty() && from.lacks(demand.rules().require()) > 0) {
+            return Optional.of("no available host has the required labels "
+                    + demand.rules().require());
+        }
+        if (wanted.stream().anyMatch(offer -> offer.to().obstacle(demand).isEmpty())) {
+            return Optional.empty();
+        }
+        return wanted.stream()
+                .min(BEST)
+                .map(offer -> why(offer) + "; " + offer.to().name() + " "
+                        + offer.to().obstacle(demand).orElseThrow());
+    }
+
+    private static Map<String, HostView> open(List<HostView> hosts) {
         Map<String, HostView> open = new TreeMap<>();
         hosts.stream().filter(host -> host.closed().isEmpty()).forEach(host -> open.put(host.id(), host));
+        return open;
+    }
+
+    private void apply(Map<String, HostView> open, Demand demand, HostView from, HostView to) {
+        zones = zones.moved(demand.group(), from, to);
+        open.put(from.id(), from.without(demand));
+        open.put(to.id(), to.with(demand));
+    }
+
+    private List<Step> plan(List<HostView> hosts, List<Candidate> candidates, int most, boolean packs) {
+        Map<String, HostView> open = open(hosts);
         List<Candidate> left = new ArrayList<>(candidates);
         left.removeIf(vm -> !open.containsKey(vm.host()));
         List<Step> steps = new ArrayList<>();
@@ -133,9 +188,7 @@ public final class RebalancePlan {
             Demand demand = best.vm().demand();
             steps.add(new Step(
                     demand.vm(), best.from().id(), best.to().id(), best.vm().bytesTo(best.to()), why(best)));
-            zones = zones.moved(demand.group(), best.from(), best.to());
-            open.put(best.from().id(), best.from().without(demand));
-            open.put(best.to().id(), best.to().with(demand));
+            apply(open, demand, best.from(), best.to());
             left.remove(best.vm());
         }
         if (packs) {
@@ -152,12 +205,15 @@ public final class RebalancePlan {
         return host.cpus().isOverloaded() || (packs && host.load() <= PackPlan.LIGHT);
     }
 
+    private boolean meetsRules(Demand demand, HostView host) {
+        return host.lacks(demand.rules().require()) + host.lacks(demand.rules().prefer()) == 0
+                && host.members(demand.group()) <= 1
+                && zones.beside(host, demand.group()) <= 1;
+    }
+
     private Stream<Offer> offers(Candidate vm, HostView from, List<HostView> emptiestFirst) {
         Demand demand = vm.demand();
-        boolean content =
-                from.lacks(demand.rules().require()) + from.lacks(demand.rules().prefer()) == 0
-                        && from.members(demand.group()) <= 1
-                        && zones.beside(from, demand.group()) <= 1;
+        boolean content = meetsRules(demand, from);
         return emptiestFirst.stream()
                 .takeWhile(to -> !content || from.load() - to.load() >= GAP)
                 .filter(to -> !to.id().equals(from.id()) && to.obstacle(demand).isEmpty())

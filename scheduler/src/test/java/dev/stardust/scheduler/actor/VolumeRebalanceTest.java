@@ -18,12 +18,15 @@ import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Rules;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -134,6 +137,23 @@ class VolumeRebalanceTest {
         assertEquals(
                 "it shares a volume with y, which stays: it was started with --host",
                 proposal.staying().get("x"));
+    }
+
+    @Test
+    void aVmIsReportedWhileItsOldDisksKeepItFromItsPreferredHost() {
+        Rules prefersWest = new Rules(
+                Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of("zone", "west"), null, false);
+        cluster.zone("b", "west")
+                .vm(
+                        TestCluster.mounting(TestCluster.entry("db", 100), "data", false)
+                                .under(prefersWest),
+                        "a")
+                .write(Kind.LEFT_BEHIND.put(LeftBehind.name("b", "db"), "1"));
+        Balance.Proposal proposal = propose();
+        assertEquals(List.of(), proposal.moves());
+        assertEquals(
+                "b has labels that the VM prefers; b still has the disks of an earlier VM named db",
+                proposal.staying().get("db"));
     }
 
     @Test

@@ -51,6 +51,44 @@ final class RebalancePlanTest {
         return List.copyOf(hosts.values());
     }
 
+    private static Map<String, String> blocked(List<HostView> empty, Demand... onA) {
+        Map<String, RebalancePlan.Candidate> vms = new TreeMap<>();
+        for (Demand vm : onA) {
+            vms.put(vm.vm(), new RebalancePlan.Candidate(vm, "a", 0));
+        }
+        List<HostView> hosts = loaded(empty, vms.values());
+        return RebalancePlan.blocked(
+                hosts, ZoneCounts.of(hosts), vms, RebalancePlan.of(hosts, List.copyOf(vms.values()), 10));
+    }
+
+    @Test
+    void aMoveThatTheRulesCallForIsExplainedIfNoHostCanTakeIt() {
+        List<HostView> hosts = List.of(host("a", 4096, "east"), host("b", 150, "west"));
+        Map<String, String> west = Map.of("zone", "west");
+        String full = "; b has 50 MiB free of 150, but 100 MiB is needed including overhead";
+        assertEquals(
+                Map.of("y", "b has labels that the VM prefers" + full),
+                blocked(hosts, vm("x", 100, "", Map.of(), west), vm("y", 100, "", Map.of(), west)));
+        assertEquals(
+                Map.of("y", "a lacks labels that the VM requires" + full),
+                blocked(hosts, vm("x", 100, "", west, Map.of()), vm("y", 100, "", west, Map.of())));
+        assertEquals(
+                Map.of("x", "no available host has the required labels {zone=north}"),
+                blocked(hosts, vm("x", 100, "", Map.of("zone", "north"), Map.of())));
+        assertEquals(
+                Set.of("x", "y"),
+                blocked(hosts, vm("x", 200, "web", Map.of(), Map.of()), vm("y", 200, "web", Map.of(), Map.of()))
+                        .keySet());
+    }
+
+    @Test
+    void aVmIsNotBlockedIfAnotherMoveMeetsItsRules() {
+        List<HostView> hosts = List.of(host("a", 4096, "east"), host("b", 150, "west"));
+        assertEquals(
+                Map.of(),
+                blocked(hosts, vm("x", 100, "web", Map.of(), Map.of()), vm("y", 200, "web", Map.of(), Map.of())));
+    }
+
     @Test
     void prefersCheapestMigrationAndGivesTheReason() {
         List<RebalancePlan.Candidate> vms = List.of(
