@@ -16,10 +16,11 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak all --only tests-sleep,kvm-migrate",
-        description = "Run every long test, in parts of at most 30 min. Parts that have passed on this commit are"
+        description = "Run every long test, in parts of at most 60 min. Parts that have passed on this commit are"
                 + " skipped, so an interrupted run resumes.")
 final class AllCommand implements Callable<Integer> {
-    private static final Duration PART_LIMIT = Duration.ofMinutes(30);
+    /** Stops a part that hangs. The slowest part, {@code kvm-network}, needs 35 min on a slow host. */
+    private static final Duration PART_LIMIT = Duration.ofMinutes(60);
 
     @Option(
             names = "--only",
