@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.HostDevices;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,6 +28,11 @@ class PortableTransferTest {
     @BeforeAll
     static void nodes(PortableNodes given) {
         pair = given;
+    }
+
+    @AfterEach
+    void removeVms() throws Exception {
+        pair.cli().run("rm", "--force", "disks", "busy").ok();
     }
 
     private static String random(String file, int mib) {
@@ -111,6 +117,8 @@ class PortableTransferTest {
         HostDevices.assumeUserfaultfd();
         run("busy", "--memory", "256MiB", "--tmpfs", "/m");
         pair.shell("busy", random("/m/kept", 4) + random("/cached", 24) + random("/m/freed", 48) + "rm /m/freed");
+        // Holes must not count as data, or the disk would be sent before the memory.
+        pair.shell("busy", "fstrim /");
         String kept = pair.shell("busy", "md5sum /m/kept");
         String cached = pair.shell("busy", "md5sum </cached");
         // The guest lists its free pages while the copy runs. On a busy host, a faster link overtakes that list.
@@ -144,6 +152,5 @@ class PortableTransferTest {
 
         migrate("busy");
         assertEquals(kept, pair.shell("busy", check));
-        pair.remove("busy");
     }
 }

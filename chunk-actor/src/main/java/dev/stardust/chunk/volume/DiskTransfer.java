@@ -51,6 +51,21 @@ public final class DiskTransfer {
         return DiskDeduplication.withData(disk, written()).count();
     }
 
+    /** Counts those of the blocks that are not holes. */
+    public long countData(BitSet blocks) throws IOException {
+        return DiskDeduplication.withData(disk, fromBitSet(blocks)).count();
+    }
+
+    private DirtyBlocks fromBitSet(BitSet blocks) {
+        DirtyBlocks same = new DirtyBlocks(DeltaFormat.blocks(disk.sizeBytes()));
+        for (int first = blocks.nextSetBit(0); first >= 0; ) {
+            int end = blocks.nextClearBit(first);
+            same.addRange(first, end);
+            first = blocks.nextSetBit(end);
+        }
+        return same;
+    }
+
     private DirtyBlocks written() {
         DirtyBlocks written = new DirtyBlocks(DeltaFormat.blocks(disk.sizeBytes()));
         disk.forEachWritten(written::add);
@@ -91,8 +106,7 @@ public final class DiskTransfer {
 
     /** Removes blocks from the deltas, so that they read as in the chunks again. */
     public void revert(BitSet blocks) throws IOException {
-        DirtyBlocks reverted = new DirtyBlocks(DeltaFormat.blocks(disk.sizeBytes()));
-        blocks.stream().forEach(reverted::add);
+        DirtyBlocks reverted = fromBitSet(blocks);
         List<DeltaVolume.BlockRange> ranges = reverted.ranges(0, reverted.size());
         synchronized (disk) {
             for (DeltaVolume layer : disk.deltas()) {

@@ -76,6 +76,18 @@ class DiskSeedTest {
     }
 
     @Test
+    void holesMustBeSentButDoNotCountAsData() throws IOException {
+        source.disk.zero(0, 1000L * BLOCK);
+        Disks.write(source.disk, 16 * BLOCK, Disks.random(1, 32 * BLOCK));
+        DiskTransfer transfer = source.disk.transfer();
+        BitSet blocks = transfer.blocksBeyond(transfer.chunks());
+        assertEquals(1000, blocks.cardinality());
+        assertEquals(32, transfer.countData(blocks));
+        blocks.clear(20, 30);
+        assertEquals(22, transfer.countData(blocks));
+    }
+
+    @Test
     void aCopyIsEqualWhateverItStartedFrom() throws IOException {
         Path earlier = null;
         for (int move = 0; move < 20; move++) {

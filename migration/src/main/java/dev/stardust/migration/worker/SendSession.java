@@ -384,10 +384,9 @@ final class SendSession {
      */
     private void sendFirstRound() throws IOException {
         long pageCount = pages.unsent().cardinality();
-        long blockCount = disks.collect();
-        meter = new RoundMeter(1, pageCount + blockCount, encoder::taken, this::bytes);
+        meter = new RoundMeter(1, pageCount + disks.collect(), encoder::taken, this::bytes);
         boolean memoryFirst =
-                target.blocksAsPages() && !pages.isPostCopy() && blockCount <= MAX_BLOCKS_PER_PAGE * pageCount;
+                target.blocksAsPages() && !pages.isPostCopy() && disks.countData() <= MAX_BLOCKS_PER_PAGE * pageCount;
         if (memoryFirst) {
             pages.sendFirstRound();
         }

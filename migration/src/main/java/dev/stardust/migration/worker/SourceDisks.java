@@ -69,6 +69,15 @@ final class SourceDisks implements AutoCloseable {
         return blocks;
     }
 
+    /** Counts the pending blocks whose bytes must be sent. A guest can create GiB of holes, which cost almost nothing. */
+    long countData() throws IOException {
+        long blocks = 0;
+        for (Disk disk : disks) {
+            blocks += disk.sendsHoles ? disk.volume.transfer().countData(disk.pending) : disk.pending.cardinality();
+        }
+        return blocks;
+    }
+
     /** Sends the pending blocks. A block that is written in the meantime becomes dirty again. */
     void send(PageEncoder encoder) throws IOException {
         send(encoder, List.of(), TargetBlocks.EMPTY);
