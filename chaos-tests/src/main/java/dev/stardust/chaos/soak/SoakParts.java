@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** Divides all long tests into parts that are each meant to take less than 30 minutes on a slow machine with two cores. */
+/** Divides all long tests into parts that are each meant to take about 30 minutes or less on a slow machine with two cores. */
 final class SoakParts {
     private static final String TEST_SOURCES = "src/test/java/dev/stardust";
 

@@ -51,7 +51,7 @@ public final class DiskTransfer {
         return DiskDeduplication.withData(disk, written()).count();
     }
 
-    /** Counts those of the blocks that are not holes. */
+    /** Counts the given blocks that are not holes. */
     public long countData(BitSet blocks) throws IOException {
         return DiskDeduplication.withData(disk, fromBitSet(blocks)).count();
     }

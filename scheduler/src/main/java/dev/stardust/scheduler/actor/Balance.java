@@ -104,11 +104,16 @@ public record Balance(HostDesk hosts) {
      * help.
      */
     public CompletionStage<Proposal> propose(Picture picture, Choice choice, int most) {
-        return propose(picture, Set.of(), choice, most);
+        return propose(picture, Set.of(), choice, most, true);
     }
 
-    /** Proposes only migrations that involve none of the {@code busy} hosts. */
-    CompletionStage<Proposal> propose(Picture picture, Set<String> busy, Choice choice, int most) {
+    /**
+     * Proposes only migrations that involve none of the {@code busy} hosts.
+     *
+     * @param explainsBlocked whether to report the moves that no host can take, which needs another pass over all VMs
+     */
+    CompletionStage<Proposal> propose(
+            Picture picture, Set<String> busy, Choice choice, int most, boolean explainsBlocked) {
         boolean packs = ClusterSetting.REBALANCE.in(picture).equals("pack");
         List<HostView> everywhere = HostView.of(picture);
         ZoneCounts zones = ZoneCounts.of(everywhere);
@@ -165,6 +170,9 @@ public record Balance(HostDesk hosts) {
         });
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new)).thenApply(done -> {
             List<RebalancePlan.Step> moves = RebalancePlan.of(all, zones, List.copyOf(measured.values()), most, packs);
+            if (!explainsBlocked) {
+                return new Proposal(moves, staying);
+            }
             // A measured candidate stands for all VMs that share its volumes.
             measured.keySet()
                     .forEach(name -> MovePlan.sharingVolumes(picture, name).forEach(guessed::remove));

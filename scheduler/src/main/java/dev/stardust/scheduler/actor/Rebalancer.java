@@ -66,7 +66,7 @@ final class Rebalancer {
         pausedUntilMs = nowMs + MAX_PAUSE_MS;
         triedMs.values().removeIf(at -> nowMs - at > Math.max(afterMs, MAX_PAUSE_MS));
         CompletableFuture.supplyAsync(() -> new Balance.Choice(afterMs, false, Set.copyOf(triedMs.keySet())))
-                .thenComposeAsync(choice -> balance.propose(picture, busy, choice, AT_ONCE))
+                .thenComposeAsync(choice -> balance.propose(picture, busy, choice, AT_ONCE, false))
                 .thenAccept(proposal -> {
                     pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, pauseMs) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
