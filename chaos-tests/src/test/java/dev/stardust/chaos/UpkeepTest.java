@@ -292,11 +292,15 @@ class UpkeepTest {
 
             cluster.api().post("/nodes/node-2/labels", Map.of("labels", Map.of("ssd", "yes")));
             Path after = cluster.nodes().member("node-2").serialLog("picky");
-            LocalCluster.await("picky has booted on node-2", Operator.LIMIT_MS, () -> GuestLog.read(after)
-                    .diskSha256()
-                    .isPresent());
+            // The log moves with the VM, so it starts with the boot on node-3.
+            LocalCluster.await(
+                    "picky has booted on node-2",
+                    Operator.LIMIT_MS,
+                    () -> GuestLog.read(after).diskSha256OfEachBoot().size() == 2);
             assertNotEquals(
-                    image, GuestLog.read(after).diskSha256().orElseThrow(), "the VM's disk writes must move with it");
+                    image,
+                    GuestLog.read(after).diskSha256OfEachBoot().get(1),
+                    "the VM's disk writes must move with it");
             assertTrue(operator.out("inspect picky").matches("(?s).*\nrevision +1\nupToDate +true\n.*"));
             assertFalse(operator.out("events picky").contains("(earlier VM)"));
             LocalCluster.await(

@@ -71,12 +71,17 @@ public final class GuestLog {
         return all.isEmpty() ? Optional.empty() : Optional.of(all.get(all.size() - 1));
     }
 
-    /** The SHA-256 that the guest computed of its disk, in hex. */
+    /** The SHA-256 that the guest computed of its disk at its first boot, in hex. */
     public Optional<String> diskSha256() {
+        return diskSha256OfEachBoot().stream().findFirst();
+    }
+
+    /** Like {@link #diskSha256}, for all boots in the log. Internal: not part of the supported API. */
+    public List<String> diskSha256OfEachBoot() {
         return lines.stream()
                 .filter(l -> l.startsWith("disk sha256="))
                 .map(l -> fields(l).get("sha256"))
-                .findFirst();
+                .toList();
     }
 
     /** The error and panic lines. */
