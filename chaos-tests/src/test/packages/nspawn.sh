@@ -5,7 +5,8 @@ set -euo pipefail
 root=$1
 work=${root%/*}
 # Workers confine themselves with Landlock and seccomp, and nspawn's default list lacks those calls.
-options=(--register=no --link-journal=no --machine="sd-$$"
+# With a time zone of the host, nspawn mounts over /etc/localtime, and tzdata cannot be installed.
+options=(--register=no --link-journal=no --timezone=off --machine="sd-$$"
   --system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self seccomp')
 [[ ! -e /dev/kvm || ${STARDUST_HYPERVISOR:-} == qemu ]] || options+=(--bind=/dev/kvm)
 if [ ! -d /run/systemd/system ]; then

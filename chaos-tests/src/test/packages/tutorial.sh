@@ -10,7 +10,7 @@ export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 cp "$checkout"/target/packages/*.deb "$input/"
 install "$here/tutorial-host.sh" "$input/"
 # Only the downloads get the host's network.
-"$here/nspawn.sh" "$work/root" --console=read-only --resolv-conf=copy-host --timezone=off --as-pid2 \
+"$here/nspawn.sh" "$work/root" --console=read-only --resolv-conf=copy-host --as-pid2 \
   /input/tutorial-host.sh download
 : >"$work/root/etc/resolv.conf"
 cat >"$work/root/etc/systemd/system/tutorial.service" <<UNIT
