@@ -24,19 +24,22 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Fetches a set of chunks from other hosts, in rounds. Each round requests every missing chunk from the best host not
  * yet tried for it. Hosts are queried in parallel, with two batches in flight each. A busy host, or one with another
- * ring epoch, is retried. A host that fails is skipped, and tried last for a while.
+ * ring epoch, is retried. A host that fails is skipped, and tried last for a while. If no other host has a chunk, a
+ * live host that timed out is asked again until the deadline.
  */
 final class FetchJob {
     private static final Logger LOG = LoggerFactory.getLogger(FetchJob.class);
     private static final int LANES = 2;
     private static final long SUPPLY_HEAD_START_MS = 200;
     private static final long DEADLINE_TIMEOUTS = 6;
+    private static final String CHECK_HOSTS = ". Check the hosts with 'stardust node ls', and try again";
 
     /** Stands for the remote tier among the hosts. */
     private static final Target REMOTE = new Target("the bucket", true);
@@ -48,6 +51,9 @@ final class FetchJob {
     private final Set<ChunkId> wanted;
     private final Map<ChunkId, Set<String>> asked = new HashMap<>();
     private final Map<String, List<ChunkId>> lacking = new HashMap<>();
+
+    /** The hosts that may have a chunk but did not respond in time. The latest timeout comes last. */
+    private final Map<ChunkId, Set<String>> timedOut = new HashMap<>();
 
     /** The chunks that no live host and no remote tier has; null if such a chunk fails the job. */
     private Set<ChunkId> absent;
@@ -138,7 +144,8 @@ final class FetchJob {
                 return finish();
             }
             if (System.nanoTime() - deadlineNs > 0) {
-                throw new ChunkTransferException("timed out fetching " + wanted.size() + " chunks: " + lastProblem);
+                throw new ChunkTransferException(
+                        "timed out fetching " + wanted.size() + " chunks: " + lastProblem + CHECK_HOSTS);
             }
             ring = node.currentRing();
             plan = plan(ring);
@@ -182,7 +189,10 @@ final class FetchJob {
                 continue;
             }
             if (next == null && !asksRemote) {
-                throw notFound(id, done);
+                next = timedOut.getOrDefault(id, Set.of()).stream()
+                        .filter(node.peers()::alive)
+                        .findFirst()
+                        .orElseThrow(() -> notFound(id, done));
             }
             plan.computeIfAbsent(
                             asksRemote ? REMOTE : new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>())
@@ -199,6 +209,11 @@ final class FetchJob {
         if (!remoteProblem.isEmpty()) {
             return new ChunkTransferException(
                     "chunk " + id + " is on no reachable host, and the bucket failed: " + remoteProblem);
+        }
+        Set<String> silent = timedOut.getOrDefault(id, Set.of());
+        if (!silent.isEmpty()) {
+            return new ChunkTransferException("cannot fetch chunk " + id + ": " + new TreeSet<>(silent)
+                    + " did not respond, and no other host has it" + CHECK_HOSTS);
         }
         return new ChunkTransferException("chunk " + id + " was not found on any host; asked "
                 + (hosts.isEmpty() ? "no other host, because the cluster has none" : new TreeSet<>(hosts))
@@ -284,7 +299,12 @@ final class FetchJob {
         }
         hostFailed = true;
         node.suspect(target.host());
-        batch.forEach(id -> markAsked(id, target.host()));
+        for (ChunkId id : batch) {
+            markAsked(id, target.host());
+            if (failure instanceof TimeoutException) {
+                timedOut.computeIfAbsent(id, key -> new LinkedHashSet<>()).add(target.host());
+            }
+        }
     }
 
     private void onGot(Target target, ChunkClient.Got got) {
@@ -320,6 +340,9 @@ final class FetchJob {
 
     private void markAsked(ChunkId id, String host) {
         asked.computeIfAbsent(id, key -> new HashSet<>()).add(host);
+        if (timedOut.containsKey(id)) {
+            timedOut.get(id).remove(host);
+        }
     }
 
     private synchronized CompletableFuture<FetchReport> finish() {

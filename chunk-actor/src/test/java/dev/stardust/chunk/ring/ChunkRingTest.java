@@ -275,6 +275,27 @@ class ChunkRingTest {
     }
 
     @Test
+    void asksTheOnlyHostWithAChunkAgainAfterATimeoutWhileItIsAlive() throws IOException {
+        start(IMPATIENT_MS);
+        setRing(RingSnapshot.first("host-a", 1, 2));
+        byte[] raw = chunkOwnedBy("host-b", "host-c");
+        ChunkId id = Blake3.hash(raw);
+        importInto(a, Map.of(id, raw));
+        setRing(new RingSnapshot(2, 2, RING.members()));
+
+        c.dead.add("host-a");
+        c.losesNextMessageTo.add("host-a");
+        String error = assertThrows(CompletionException.class, () -> fetch(c, List.of(id)))
+                .getMessage();
+        assertTrue(error.contains("[host-a] did not respond, and no other host has it"), error);
+
+        c.dead.clear();
+        c.losesNextMessageTo.add("host-a");
+        assertArrayEquals(raw, c.node.tier().fetch(id));
+        assertEquals(Set.of(), c.losesNextMessageTo);
+    }
+
+    @Test
     void skipsADamagedReplica() throws IOException {
         start(PATIENT_MS);
         setRing(RING);

@@ -40,6 +40,9 @@ final class TestHost implements AutoCloseable {
     /** The hosts that this host considers dead. */
     final Set<String> dead = ConcurrentHashMap.newKeySet();
 
+    /** The hosts to which the next message of this host is lost. */
+    final Set<String> losesNextMessageTo = ConcurrentHashMap.newKeySet();
+
     private final AeronDriver driver;
     private final StreamTransport transport;
     private final ActorSystem<Void> system;
@@ -58,7 +61,7 @@ final class TestHost implements AutoCloseable {
             @Override
             public boolean tell(String host, ClusterMessage message) {
                 HostAddress to = addresses.get(host);
-                if (to != null) {
+                if (to != null && !losesNextMessageTo.remove(host)) {
                     String path = new RootActorPath(to.artery(), "/") + "user/" + ChunkShards.NAME;
                     system.classicSystem().actorSelection(path).tell(message, ActorRef.noSender());
                 }
