@@ -274,7 +274,8 @@ preflight_tools() { # purpose
     # shellcheck disable=SC2086
     { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages; } \
       >/tmp/stardust-apt.$$.log 2>&1 || {
-      tail -5 /tmp/stardust-apt.$$.log >&2
+      # After dpkg's first error, the log only lists the packages that depend on the failed one.
+      grep -m1 -B3 -A1 '^dpkg: error' /tmp/stardust-apt.$$.log >&2 || tail -5 /tmp/stardust-apt.$$.log >&2
       problem "apt-get could not install $packages" "see /tmp/stardust-apt.$$.log"
     }
     [ -n "$preflight_failed" ] || rm -f /tmp/stardust-apt.$$.log

@@ -141,6 +141,24 @@ class PreflightTest {
     }
 
     @Test
+    void failedInstallationShowsTheFirstErrorOfDpkg() throws IOException, InterruptedException {
+        Answer answer = without(
+                "/dev/absent",
+                """
+                missing_packages() { echo npm; }; id() { echo 0; }
+                apt-get() {
+                  printf '%s\\n' 'mv: cannot move /etc/localtime' 'dpkg: error processing package tzdata'
+                  for n in {1..9}; do echo "dpkg: error processing package dependent-$n"; done
+                  return 100
+                }
+                trap 'rm /tmp/stardust-apt.$$.log' EXIT
+                preflight_tools build""");
+        assertEquals(REFUSED, answer.code());
+        assertTrue(answer.said().contains("mv: cannot move /etc/localtime"), answer::said);
+        assertTrue(answer.said().contains("apt-get could not install npm"), answer::said);
+    }
+
+    @Test
     void nonAsciiFileNamesWorkInAnyLocale() throws IOException, InterruptedException {
         Path disk = Files.write(folder.resolve("gr\u00fc\u00dfe \u4f60\u597d.raw"), new byte[4096]);
         Path said = folder.resolve("said");
