@@ -77,6 +77,9 @@ class TeamTest {
             cluster.run("web", second.at(), 32, GUEST);
 
             Cli ann = assertLimitedOperator(second);
+            // Both read the whole cluster state, which now has tokens, join tokens and host keys.
+            admin.out("prune");
+            admin.out("cluster check");
 
             admin.out("cluster backup " + folder.resolve("backup"));
             admin.out("token revoke ann");
@@ -143,6 +146,7 @@ class TeamTest {
                 work.get();
             }
             assertEquals(worker, admin.of("db", "workerPid"));
+            admin.out("prune");
             for (String vm : List.of("web", "db")) {
                 assertEquals("running", admin.of(vm, "state"));
             }

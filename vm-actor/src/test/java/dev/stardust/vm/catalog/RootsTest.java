@@ -13,7 +13,10 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.StoredBootFile;
 import java.io.IOException;
+import java.lang.reflect.Field;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,6 +34,21 @@ class RootsTest {
         String message =
                 assertThrows(ClusterException.class, () -> add(key, value)).getMessage();
         assertTrue(message.contains("freed nothing") && message.contains(key), message);
+    }
+
+    /** A new table stops every collection until {@link Roots} reads it, or lists it as having no chunks. */
+    @Test
+    void everyTableIsEitherReadForRootsOrKnownToHaveNone() throws IllegalAccessException {
+        Set<String> withChunks = new TreeSet<>();
+        for (Field field : Kind.class.getFields()) {
+            if (field.get(null) instanceof Kind<?> kind && Roots.mayNameChunks(kind.key("x"))) {
+                withChunks.add(field.getName());
+            }
+        }
+        assertEquals(
+                "BASES BOOTS FIRST_READS IMAGES IMAGE_LOADS KERNELS MEMORIES REPLICAS RESIZES ROLLOUT_STEPS"
+                        + " SECRET_VERSIONS SNAPSHOTS VMS VOLUMES VOLUME_SNAPSHOTS",
+                String.join(" ", withChunks));
     }
 
     @Test
