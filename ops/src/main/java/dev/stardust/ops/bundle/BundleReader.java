@@ -74,8 +74,7 @@ public final class BundleReader {
                     + vm.vm().hypervisor().label() + ", which no host in this cluster has");
         }
         if (vm.wants() != null) {
-            notes.add("the VM originally ran with " + vm.wants().options()
-                    + "; a bundle gets ports and host directories only on request");
+            notes.add("the VM originally ran with " + vm.wants().options());
         }
         return notes;
     }
