@@ -184,12 +184,15 @@ public final class BundleReader {
             throw new ClusterException(ErrorCode.CONFLICT, file + " has changed since it was checked: try again");
         }
         if ((settings.trustedOnly() || request.trustedOnly()) && file.signerOf(signers()) == null) {
+            String problem = file.isSigned()
+                    ? " is signed by " + file.signer() + ", a key that host " + settings.name() + " does not trust"
+                    : " is not signed";
+            String rule = settings.trustedOnly()
+                    ? "Host " + settings.name() + " accepts only bundles signed by a trusted key"
+                    : "With --trusted-only or an operator's token, a bundle must be signed by a trusted key";
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    file + (file.isSigned() ? " is signed by " + file.signer() + ", a key that" : " is not signed, and")
-                            + " host " + settings.name()
-                            + (file.isSigned() ? " does not trust" : " accepts only bundles signed by a trusted key")
-                            + ". To trust a signer, add the signer's stardust-public-key line to "
+                    file + problem + ". " + rule + ". To trust a signer, add the signer's stardust-public-key line to "
                             + settings.data().resolve(Signer.TRUSTED));
         }
     }
