@@ -47,6 +47,10 @@ final class SaveFile implements AutoCloseable {
     }
 
     static NativeFile createTemporary(Path directory) throws IOException {
+        if (Files.notExists(directory)) {
+            throw new IOException("the directory " + directory + " is missing: if it is in --saves-dir, mount its"
+                    + " device. 'stardust tier ls' shows the device");
+        }
         Path path = directory.resolve(SaveFormat.FILE + ".new");
         Files.deleteIfExists(path);
         return NativeFile.create(path);

@@ -3,6 +3,7 @@ package dev.stardust.vm.persistence.worker;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.libc.Errno;
@@ -166,6 +167,14 @@ class MemorySaverTest {
             }
             assertTrue(Files.size(guest.file()) < 24 << 20);
         }
+    }
+
+    @Test
+    void aNewFileOnAMissingDeviceFailsWithTheRemedy() throws IOException {
+        Path link = Files.createSymbolicLink(dir.resolve("vm"), dir.resolve("unmounted/vm"));
+        String error = assertThrows(IOException.class, () -> SaveFile.createTemporary(link))
+                .getMessage();
+        assertTrue(error.contains("mount its device"), error);
     }
 
     @Test
