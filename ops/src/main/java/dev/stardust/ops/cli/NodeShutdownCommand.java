@@ -1,6 +1,8 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.SystemService;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -34,6 +36,15 @@ final class NodeShutdownCommand extends ResultCommand<Nodes.Shutdown> {
     Nodes.Shutdown fetchLocally() throws IOException {
         skipped = ifSystemStops && !SystemService.isSystemStopping();
         return skipped ? new Nodes.Shutdown(List.of(), List.of(), List.of(), List.of()) : null;
+    }
+
+    /** Ignores the context, which may select another host. The service's variables configure its node, not a client. */
+    @Override
+    ApiClient connect(NodeOptions options) throws IOException {
+        boolean named = options.hasOptions() || (!ifSystemStops && NodeOptions.isSetByVariables());
+        return named || !HostSystem.IS_LINUX
+                ? options.client()
+                : NodeStartup.client(new BackgroundNode(DataFolder.defaultPath()));
     }
 
     @Override

@@ -33,13 +33,17 @@ abstract class ResultCommand<A> implements Callable<Integer> {
         return null;
     }
 
+    ApiClient connect(NodeOptions options) throws IOException {
+        return options.client();
+    }
+
     /** Prints the result in the default, human-readable format. */
     abstract void show(PrintWriter out, A answer);
 
     @Override
     public final Integer call() throws IOException {
         A here = fetchLocally();
-        A answer = here != null ? here : fetch(node.client());
+        A answer = here != null ? here : fetch(connect(node));
         if (loop.allFailed()) {
             return loop.exitCode();
         }
