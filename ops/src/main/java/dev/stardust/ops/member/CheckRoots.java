@@ -41,6 +41,7 @@ record CheckRoots(Member member) {
             Map.entry("kernels", "kernel"),
             Map.entry("snapshots", "snapshot"),
             Map.entry("bases", "base"),
+            Map.entry("secret-versions", "secret version"),
             Map.entry("boots", "cached boot"));
 
     /** Returns the roots of the cluster state. */
@@ -142,8 +143,9 @@ record CheckRoots(Member member) {
         if (parts.length == 1) {
             return Optional.of(owner);
         }
-        String kind = owner.startsWith(Kind.REPLICAS.key(DiskReplicas.PREFIX)) ? "VM" : KINDS.get(parts[0]);
-        String name = parts[1].replace(DiskReplicas.PREFIX, "");
+        boolean ofDisk = owner.startsWith(Kind.REPLICAS.key(DiskReplicas.PREFIX));
+        String kind = ofDisk ? "VM" : KINDS.get(parts[0]);
+        String name = ofDisk ? parts[1].substring(DiskReplicas.PREFIX.length()) : parts[1];
         // The names of images and snapshots may contain slashes.
         return Optional.ofNullable(kind)
                 .map(known -> known + " "

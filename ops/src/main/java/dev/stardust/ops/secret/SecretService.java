@@ -98,7 +98,10 @@ public record SecretService(Supplier<Member> node, UploadStore uploads, SecretRo
                     for (String key : picture.namesUnder(Kind.SECRET_VERSIONS, name + "@")) {
                         SecretVersion stored = picture.all(Kind.SECRET_VERSIONS).get(key);
                         if (member.secrets().holds(key, stored, value, request.directory())) {
-                            return new Version(name, key.substring(name.length() + 1), stored);
+                            return new Version(
+                                    name,
+                                    key.substring(name.length() + 1),
+                                    store ? member.secrets().repaired(key, stored, value) : stored);
                         }
                     }
                     if (!store) {

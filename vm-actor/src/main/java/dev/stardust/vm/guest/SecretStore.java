@@ -10,6 +10,7 @@ import dev.stardust.vm.catalog.SecretVersion;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -66,6 +67,16 @@ public record SecretStore(Catalog catalog, KeyWrapper keys, ChunkTier chunks) {
             throw e;
         } catch (IOException e) {
             return false;
+        }
+    }
+
+    /** Returns a version that {@link #holds} this value, with new chunks if its own cannot be read. */
+    public SecretVersion repaired(String key, SecretVersion stored, byte[] value) throws IOException {
+        try (InputStream in = open(key, stored)) {
+            in.transferTo(OutputStream.nullOutputStream());
+            return stored;
+        } catch (IOException e) {
+            return encrypt(key, value, stored.directory());
         }
     }
 
