@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 class BucketBackupTest {
     private static final String DEPLOYMENT =
-            "{name: shop, vms: [{name: web, memory: 32MiB, image: kept, args: rate_mibs=0}]}";
+            "{name: shop, vms: [{name: web, memory: 32MiB, image: kept, args: rate_mibs=0, restart: always}]}";
 
     private final String prefix = UUID.randomUUID().toString();
 
@@ -69,6 +69,7 @@ class BucketBackupTest {
             old.startReader("replaced", "kept");
             old.out("kill replaced");
             old.out("cluster set network-subnet 10.9.0.0/24");
+            old.out("cluster set reserve host");
             old.out("cluster backup --to " + url);
             assertEquals(List.of("stopped", "paused", "sleeping"), old.states("kill", "pause", "sleep"));
             old.out("unpause pause");
@@ -101,6 +102,7 @@ class BucketBackupTest {
             fresh.out("cluster restore --yes --from " + url);
             assertEquals(List.of("stopped", "running", "running"), fresh.states("kill", "pause", "sleep"));
             assertTrue(fresh.out("cluster set").contains("10.9.0.0/24"));
+            assertTrue(fresh.out("cluster set").lines().anyMatch(line -> line.matches("reserve +host\\b.*")));
             fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.operator.with("plan", DEPLOYMENT).ok().out().contains("same"));
             fresh.operator.type("cluster restore --yes --from " + url).refused(4, "already has");

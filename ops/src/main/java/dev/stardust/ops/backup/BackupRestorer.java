@@ -60,6 +60,8 @@ final class BackupRestorer {
 
     private static final String SUBNET = Kind.SETTINGS.key(ClusterSetting.NETWORK_SUBNET.label());
     private static final String NETWORK_ENCRYPTION = Kind.SETTINGS.key(ClusterSetting.NETWORK_ENCRYPTION.label());
+    private static final String RESERVE = Kind.SETTINGS.key(ClusterSetting.RESERVE.label());
+    private static final String CPU_RATIO = Kind.SETTINGS.key(ClusterSetting.CPU_RATIO.label());
 
     /** Within the size limit of a transaction, even with the largest values. */
     private static final int ENTRIES_PER_CHANGE = 8;
@@ -90,7 +92,8 @@ final class BackupRestorer {
     /** Describes the backup, and adds the VMs that could not run to the problems with its data. Changes nothing. */
     Buckets.RestoreResult preview(List<String> dataProblems) {
         prepare();
-        Picture picture = current();
+        Picture picture = current()
+                .with(putsOfMissing(List.of(CPU_RATIO), member.registry().now()));
         List<VmEntry> missing = Stream.of(backup.vms(), backup.stopped())
                 .flatMap(vms -> vms.values().stream()
                         .sorted(Comparator.comparing(vm -> vm.ruled().with() != null)))
@@ -202,6 +205,8 @@ final class BackupRestorer {
         // Stopped VMs reserve memory too, so they come last. One that does not fit still has its snapshot.
         addVms(backup.stopped(), false)
                 .forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
+        // The reserve would refuse the VMs in a cluster with fewer hosts.
+        putMissing(List.of(RESERVE));
         await(member.catalog()
                 .change(
                         "finishing a restore",
@@ -242,26 +247,34 @@ final class BackupRestorer {
     private void restoreEntries() {
         boolean networkInUse = !NetworkMember.all(current()).isEmpty();
         List<String> keys = backup.entries().keySet().stream()
-                .filter(key -> !key.equals(SUBNET) && !(networkInUse && key.equals(NETWORK_ENCRYPTION)))
+                .filter(key -> !key.equals(SUBNET) && !key.equals(RESERVE))
+                .filter(key -> !(networkInUse && key.equals(NETWORK_ENCRYPTION)))
                 .filter(key -> hasKey
                         || Stream.of(Kind.MEMORIES, Kind.SECRETS, Kind.SECRET_VERSIONS)
                                 .noneMatch(kind -> key.startsWith(kind.key(""))))
                 // Garbage collection deletes a boot set whose image is not restored yet.
                 .sorted(Comparator.comparing(key -> key.startsWith(Kind.FIRST_READS.key(""))))
                 .toList();
+        putMissing(keys);
+    }
+
+    private void putMissing(List<String> keys) {
         for (List<String> part : Batches.of(keys, ENTRIES_PER_CHANGE)) {
             await(member.registry()
                     .change(
                             "restoring a backup",
                             state -> new Change<>(
-                                    part.stream().map(state::unchanged).toList(),
-                                    part.stream()
-                                            .filter(key -> state.get(key).isEmpty())
-                                            .<Op>map(key -> new Op.Put(
-                                                    key, backup.entries().get(key)))
-                                            .toList(),
-                                    null)));
+                                    part.stream().map(state::unchanged).toList(), putsOfMissing(part, state), null)));
         }
+    }
+
+    /** Returns the writes of the backup's entries with these keys that the cluster lacks. */
+    private List<Op> putsOfMissing(List<String> keys, RegistryState state) {
+        return keys.stream()
+                .filter(key ->
+                        backup.entries().containsKey(key) && state.get(key).isEmpty())
+                .<Op>map(key -> new Op.Put(key, backup.entries().get(key)))
+                .toList();
     }
 
     /** Keeps a subnet that this cluster has set or uses. The restored VMs get new addresses in either case. */
