@@ -232,7 +232,8 @@ final class ClusterAdminCommands {
             description = {
                 "Abandon a cluster key that is lost on all hosts.",
                 "New VMs can then use persistent memory again. Existing VMs and snapshots with persistent memory"
-                        + " stay unreadable: remove them. The command fails while any host has the key."
+                        + " stay unreadable: remove them. Set all secrets again. The command fails while any host has"
+                        + " the key."
             },
             footer = "stardust cluster reset-key")
     static final class ResetKey implements Callable<Integer> {
@@ -246,7 +247,9 @@ final class ClusterAdminCommands {
 
         @Override
         public Integer call() throws IOException {
-            if (!yes && !Confirmation.isGiven("All saved persistent memory will stay unreadable. Continue?")) {
+            if (!yes
+                    && !Confirmation.isGiven(
+                            "All secrets and saved persistent memory will stay unreadable. Continue?")) {
                 throw new CliException(
                         CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
             }
