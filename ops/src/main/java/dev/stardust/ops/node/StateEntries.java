@@ -12,6 +12,7 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
@@ -85,8 +86,8 @@ record StateEntries(Map<String, String> values, long revision) {
 
     /**
      * Adds the hosts, deployments, VMs, volumes, persistent memory, secrets and key store entries of a newer state. Replica and
-     * migration entries come only from the newer state, and drains and shutdowns are dropped, because old ones would undo later
-     * changes.
+     * migration entries come only from the newer state. Drains, shutdowns, updates and failovers are dropped, because old ones
+     * would undo later changes.
      */
     StateEntries withVmsOf(StateEntries newer) {
         List<Kind<?>> living = List.of(
@@ -107,21 +108,49 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.SERVING,
                 Kind.MIGRATIONS);
         String subnet = Kind.SETTINGS.key(ClusterSetting.NETWORK_SUBNET.label()); // The newer addresses are in it.
-        return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS, Kind.SHUTDOWNS)))
+        List<Kind<?>> outdated = List.of(
+                Kind.REPLICAS,
+                Kind.MIGRATIONS,
+                Kind.DRAINS,
+                Kind.SHUTDOWNS,
+                Kind.ROLLOUTS,
+                Kind.ROLLOUT_STEPS,
+                Kind.GUARDS);
+        return without(key -> isOf(key, outdated))
                 .with(newer, living)
                 .with(newer.without(key -> !key.equals(subnet)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(BucketState.PREFIX)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }
 
-    /** Adds the drains, shutdowns, labels, host removals, tokens and deployment revisions of a later state. */
+    /**
+     * Adds the drains, shutdowns, labels, host removals, tokens, deployment revisions, updates and unfinished failovers
+     * of a later state. Routers come only from that state, because a new host may have the slot of a departed one.
+     */
     StateEntries withUpkeepOf(StateEntries later) {
+        Picture picture = later.picture();
+        // Without its entry, the new host would create the VM from its images instead of its replicas.
+        Set<String> failovers = picture.all(Kind.GUARDS).keySet().stream()
+                .filter(vm -> GuardEntry.isDue(picture, vm))
+                .map(Kind.GUARDS::key)
+                .collect(Collectors.toSet());
         // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
         return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
-                        || later.has(Kind.HOSTS, Kind.LABELS, key))
+                        || later.has(Kind.HOSTS, Kind.LABELS, key)
+                        || isOf(key, List.of(Kind.ROUTERS)))
                 .with(
                         later,
-                        List.of(Kind.REVISIONS, Kind.DRAINS, Kind.SHUTDOWNS, Kind.LABELS, Kind.REMOVED, Kind.TOKENS));
+                        List.of(
+                                Kind.REVISIONS,
+                                Kind.ROLLOUTS,
+                                Kind.ROLLOUT_STEPS,
+                                Kind.DRAINS,
+                                Kind.SHUTDOWNS,
+                                Kind.LABELS,
+                                Kind.REMOVED,
+                                Kind.TOKENS,
+                                Kind.ROUTERS))
+                .with(later.without(key -> !failovers.contains(key)), List.of(Kind.GUARDS));
     }
 
     /** The tokens of a backup may have been revoked since. */
@@ -235,8 +264,7 @@ record StateEntries(Map<String, String> values, long revision) {
      * @param old whether the entries come from a backup, which cannot know where a VM last ran
      */
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
-        List<Kind<?>> outdated =
-                List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS);
+        List<Kind<?>> outdated = List.of(Kind.FENCED, Kind.LEFT_BEHIND, Kind.BOOTS);
         Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         // A host may have a newer volume of the same name, whose directory must not count as a leftover.

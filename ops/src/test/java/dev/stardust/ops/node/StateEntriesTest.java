@@ -12,6 +12,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -84,6 +85,29 @@ class StateEntriesTest {
         assertEquals(
                 List.of("migrations/web"),
                 state.under("migrations/").stream().map(entry -> entry.key()).toList());
+    }
+
+    @Test
+    void aRestoreTakesUpdatesRoutersAndUnfinishedFailoversFromTheLiveState() {
+        Placement place = new Placement("b", 2);
+        String due = Kind.GUARDS.write(new GuardEntry(place, true));
+        StateEntries backup = new StateEntries(
+                Map.of("rollouts/old", "old", "rollout-steps/old/web", "old", "routers/left", "old", "guards/old", due),
+                7);
+        Map<String, String> kept = Map.of(
+                "rollouts/shop", "held",
+                "rollout-steps/shop/web", "new",
+                "routers/b", "new",
+                "guards/db", due,
+                "placements/db", Kind.PLACEMENTS.write(place));
+        Map<String, String> live = new TreeMap<>(kept);
+        live.put("guards/started", Kind.GUARDS.write(new GuardEntry(place, false)));
+        StateEntries later = new StateEntries(live, 9);
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : backup.withVmsOf(later).withUpkeepOf(later).forNewRegistry(Set.of(), true)) {
+            state = after(state, part);
+        }
+        assertEquals(kept, StateEntries.of(state).values());
     }
 
     @Test
