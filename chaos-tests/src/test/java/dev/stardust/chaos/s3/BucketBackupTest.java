@@ -240,7 +240,17 @@ class BucketBackupTest {
                          env: {KEY: {secret: small}}, files: [{path: /large, secret: large}]}
                     """)
                     .ok();
+            cluster.out("snapshot create db --name saved");
             cluster.out("cluster backup --to " + url);
+        }
+        try (BucketCluster cluster = new BucketCluster(directory.resolve("without-key"), 1)) {
+            cluster.operator.with("secret set small", "new").ok();
+            cluster.operator.with("secret set large", "file").ok();
+            cluster.out("cluster restore --yes --from " + url);
+            cluster.out("run -d --name copy --from saved");
+            for (String vm : List.of("db", "copy")) {
+                assertEquals("new\nfile", cluster.operator.shell(vm, "echo $KEY; cat /large"));
+            }
         }
         try (BucketCluster cluster = new BucketCluster(directory.resolve("two"), 1)) {
             for (String option : List.of("--dry-run", "--yes")) {

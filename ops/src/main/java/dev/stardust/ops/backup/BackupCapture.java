@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /**
  * Stores the current content of all VM disks and volumes as chunks, and describes the cluster for a backup. A VM's disks
@@ -168,6 +170,12 @@ final class BackupCapture {
         if (vm.passing() != null) {
             return;
         }
+        // A secret may have changed since the backup started.
+        Stream.of(vm.spec(), vm.first())
+                .flatMap(spec -> SecretReferences.usesOf(spec).stream())
+                .forEach(use -> now.find(Kind.SECRET_VERSIONS, use.key())
+                        .ifPresent(value -> entries.putIfAbsent(
+                                Kind.SECRET_VERSIONS.key(use.key()), Kind.SECRET_VERSIONS.write(value))));
         // The host directories of a backup are not trusted, because anyone with write access to the bucket could choose
         // them.
         boolean mountsDirectory = !vm.spec().extras().folders().isEmpty()

@@ -27,7 +27,6 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -270,10 +269,11 @@ final class BackupRestorer {
 
     /** Returns the writes of the backup's entries with these keys that the cluster lacks. */
     private List<Op> putsOfMissing(List<String> keys, RegistryState state) {
+        RestoredSecrets secrets = secrets(member.catalog().now());
         return keys.stream()
                 .filter(key ->
                         backup.entries().containsKey(key) && state.get(key).isEmpty())
-                .<Op>map(key -> new Op.Put(key, backup.entries().get(key)))
+                .<Op>map(key -> new Op.Put(key, secrets.valueOf(key)))
                 .toList();
     }
 
@@ -377,25 +377,25 @@ final class BackupRestorer {
         whyNoSecrets(picture, saved).ifPresent(why -> {
             throw new ClusterException(ErrorCode.REFUSED, why);
         });
-        VmEntry vm = hasKey
-                ? pinned
-                : SecretReferences.withVersions(
-                        pinned.with(pinned.spec().withRegions(null)),
-                        use -> picture.find(Kind.SECRETS, use.secret()).orElse(use.version()));
+        VmEntry vm = SecretReferences.withVersions(
+                hasKey ? pinned : pinned.with(pinned.spec().withRegions(null)), secrets(picture)::versionOf);
         Leader leader = member.leader();
         return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts, replyTo))
                 .thenCompose(decision -> leader.follow(decision, progress -> {}))
                 .thenCompose(added -> starts ? requireSecrets(vm) : CompletableFuture.completedStage(null));
     }
 
-    /** Without the backup's key, a VM gets the values that this cluster has under the same names. */
+    private RestoredSecrets secrets(Picture picture) {
+        return new RestoredSecrets(backup, hasKey, picture);
+    }
+
     private Optional<String> whyNoSecrets(Picture picture, VmEntry vm) {
-        return SecretReferences.usesOf(vm.spec()).stream()
-                .map(SecretUse::secret)
-                .filter(secret -> !hasKey && picture.find(Kind.SECRETS, secret).isEmpty())
-                .findFirst()
-                .map(secret -> "its secret " + secret + " is encrypted with a key that this cluster lacks. Either "
-                        + IMPORT_KEY + ", or enter the value with 'stardust secret set " + secret + "'");
+        String cause = hasKey
+                ? " is not in the backup. Enter"
+                : " is encrypted with a key that this cluster lacks. Either " + IMPORT_KEY + ", or enter";
+        return secrets(picture)
+                .firstMissing(vm.spec())
+                .map(secret -> "its secret " + secret + cause + " the value with 'stardust secret set " + secret + "'");
     }
 
     /** A guest starts without its secrets, but its command does not. The VM is removed, so that a repeated restore starts it. */

@@ -85,14 +85,18 @@ public final class SecretReferences {
 
     /** Returns the entry with other versions of its secrets. The next deploy compares it with the file again. */
     public static VmEntry withVersions(VmEntry vm, Function<SecretUse, String> version) {
-        Function<ResolvedSpec, ResolvedSpec> change = spec -> usesOf(spec).isEmpty()
-                ? spec
-                : spec.withSystem(spec.disks(), spec.linux(), spec.workload().withVersions(version));
         VmEntry next = vm.toBuilder()
-                .spec(change.apply(vm.spec()))
-                .first(change.apply(vm.first()))
+                .spec(withVersions(vm.spec(), version))
+                .first(withVersions(vm.first(), version))
                 .build();
         return next.equals(vm) ? vm : next.toBuilder().asked(null).command(null).build();
+    }
+
+    /** Returns the spec, which may be null, with other versions of its secrets. */
+    public static ResolvedSpec withVersions(ResolvedSpec vm, Function<SecretUse, String> version) {
+        return usesOf(vm).isEmpty()
+                ? vm
+                : vm.withSystem(vm.disks(), vm.linux(), vm.workload().withVersions(version));
     }
 
     /** Returns a transaction that deletes versions which nothing has referred to or asked for lately. */
