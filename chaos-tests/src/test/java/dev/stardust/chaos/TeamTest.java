@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
@@ -216,6 +217,8 @@ class TeamTest {
 
     private Cli assertLimitedOperator(Operator node) throws Exception {
         Cli ann = logIn("ann", "--role operator --prefix ann", node);
+        String doctor = ann.run("doctor", "--no-boot").out();
+        assertTrue(doctor.contains("not the cluster of the context"), doctor);
         assertTrue(ann.run("whoami").ok().out().contains("role:    operator"));
 
         ann.run(("run --name ann-1 --host node-2" + SMALL).split(" ")).ok();
@@ -229,6 +232,7 @@ class TeamTest {
         ann.run("cp", "ann-nat:/etc/passwd", nodes.folder().resolve("passwd").toString())
                 .refused(6, "cannot act inside");
         ann.run("port-forward", "web", ":80").refused(6, "limited to names that start with 'ann'");
+        assertOwnImagesAreFound(ann);
         ann.run("drain", "node-1").refused(6, "needs the role administrator");
         ann.run("rm", "--force", "ann-1", "ann-nat").ok();
         String audit = admin.out("audit --token ann");
@@ -236,6 +240,15 @@ class TeamTest {
                 audit.matches("(?s).*node-2 +ann +127.0.0.1 +accepted +POST /vms ann-1.*refused +POST /clones.*"),
                 audit);
         return ann;
+    }
+
+    /** This cluster has no kernel and the ISO is no ISO, so both commands fail after they have found their image. */
+    private void assertOwnImagesAreFound(Cli ann) throws Exception {
+        Path archive = ContainerArchive.write(nodes.folder().resolve("app.tar"), "{}");
+        ann.run("load", "-i", archive.toString()).ok();
+        ann.run("run", "--net", "none", "app", "true").refused(125, "kernel");
+        Path iso = Files.write(nodes.folder().resolve("disc.iso"), new byte[1 << 20]);
+        ann.run("run", "-d", iso.toString()).refused(6, "ann-disc");
     }
 
     /** Returns a copy of the lost host's credentials. */

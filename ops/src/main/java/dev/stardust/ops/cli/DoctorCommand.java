@@ -78,6 +78,16 @@ final class DoctorCommand implements Callable<Integer> {
             checkNode(node, "stardust doctor  # on the node's host, without --node and $STARDUST_NODE");
         } else {
             checkThisMachine(new BackgroundNode(data.path()));
+            if (!data.isGiven()
+                    && !NodeOptions.isSetByVariables()
+                    && !Contexts.current().equals(Contexts.LOCAL)) {
+                add(
+                        THIS_MACHINE,
+                        Finding.warning(
+                                "context",
+                                "doctor checks this machine, not the cluster of the context " + Contexts.current(),
+                                "stardust doctor  # on a host of that cluster"));
+            }
         }
         output.print(spec.commandLine().getOut(), rows, this::show);
         return count("error") == 0 ? 0 : CliException.REFUSED;

@@ -57,6 +57,10 @@ final class ImagePull {
         if (sought.image() != null) {
             return sought.image();
         }
+        String name = TokenCommand.withPrefix(client, sought.name());
+        if (!name.equals(sought.name()) && isLoaded(seek(client, name, false))) {
+            return name;
+        }
         if (!sought.told()) {
             throw new CliException(
                     CliException.NOT_FOUND,
@@ -65,11 +69,15 @@ final class ImagePull {
                             + " it with 'stardust pull " + sought.reference() + "'");
         }
         CliContext.current().requirePlainJvm(); // A credential helper may use the terminal.
-        String name = TokenCommand.withPrefix(client, sought.name());
         err.println("stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + name);
         err.flush();
         byNode(client, sought, name, false, Map.of());
         return name;
+    }
+
+    /** An image with a reference was pulled, and may be another image with a similar name. */
+    private static boolean isLoaded(Sought sought) {
+        return sought.image() != null && sought.reference() == null;
     }
 
     private static String advice(String image, String hint) {

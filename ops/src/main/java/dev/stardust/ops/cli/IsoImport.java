@@ -34,7 +34,7 @@ final class IsoImport {
         if (!Files.isRegularFile(file) || !Files.isReadable(file)) {
             throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
         }
-        String name = nameOf(file);
+        String name = TokenCommand.withPrefix(client, nameOf(file));
         for (JsonNode image : client.tree(Images.LIST, null, "")) {
             if (image.path("name").asText().equals(name)) {
                 if (!image.path("sha256").asText().equals(sha256(file))) {

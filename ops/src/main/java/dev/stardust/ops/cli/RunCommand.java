@@ -320,7 +320,7 @@ final class RunCommand implements Callable<Integer> {
         if (iso != null) {
             CliContext.current().requirePlainJvm();
             cd = IsoImport.ensure(client, iso);
-            name = name != null ? name : IsoImport.nameOf(iso);
+            name = name != null ? name : cd;
             memory = memory != null ? memory : ISO_MEMORY;
         }
         if (name == null) {
