@@ -12,8 +12,8 @@ import dev.stardust.vm.spec.SecretUse;
 import java.util.Optional;
 
 /**
- * Chooses the versions of secrets for restored VMs, snapshots and bases. If the backup cannot supply a version, they
- * get the current value of that secret.
+ * Chooses the versions of secrets for restored VMs, snapshots and bases. If the backup cannot supply a version, the
+ * restored object gets the current value of that secret.
  *
  * @param hasKey whether this cluster has the key that has encrypted the backup's secrets
  */

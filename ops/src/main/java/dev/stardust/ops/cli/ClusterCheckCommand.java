@@ -60,7 +60,8 @@ final class ClusterCheckCommand implements Callable<Integer> {
                     + (check.affectedVms().isEmpty() ? "none" : String.join(", ", check.affectedVms())));
             out.println(
                     "No live host and no bucket has these chunks. Start the hosts that are down. Otherwise import the same"
-                            + " images again under other names (--name), restore a backup, or remove these objects.");
+                            + " images again under other names (--name), set the same secrets again, restore a"
+                            + " backup, or remove these objects.");
         } else if (isSound(check)) {
             out.println("all images, snapshots, volumes and VMs have all their chunks and copies");
         }

@@ -58,7 +58,7 @@ final class ImagePull {
             return sought.image();
         }
         String name = TokenCommand.withPrefix(client, sought.name());
-        if (!name.equals(sought.name()) && isLoaded(seek(client, name, false))) {
+        if (word.equals(sought.name()) && !name.equals(word) && isLoaded(seek(client, name, false))) {
             return name;
         }
         if (!sought.told()) {

@@ -1,11 +1,14 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.SystemService;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -17,6 +20,7 @@ import picocli.CommandLine.Option;
             "Prepare this host for a reboot or power-off.",
             "Moves the running VMs to other hosts if there is time and capacity, and shuts down the others. They start again with"
                     + " the node, or after 'stardust node ready'. The system service runs this command by itself."
+                    + " The current context is ignored."
         },
         footer = "stardust node shutdown")
 final class NodeShutdownCommand extends ResultCommand<Nodes.Shutdown> {
@@ -42,9 +46,20 @@ final class NodeShutdownCommand extends ResultCommand<Nodes.Shutdown> {
     @Override
     ApiClient connect(NodeOptions options) throws IOException {
         boolean named = options.hasOptions() || (!ifSystemStops && NodeOptions.isSetByVariables());
-        return named || !HostSystem.IS_LINUX
-                ? options.client()
-                : NodeStartup.client(new BackgroundNode(DataFolder.defaultPath()));
+        if (named || !HostSystem.IS_LINUX) {
+            return options.client();
+        }
+        // The settings may have been edited since the node started.
+        Path data = DataFolder.defaultPath();
+        return new NodeOptions(NodeAddressFile.read(data), tokenFileOf(data)).client();
+    }
+
+    private static Path tokenFileOf(Path data) throws IOException {
+        try {
+            return new BackgroundNode(data).config().tokenFile();
+        } catch (IllegalArgumentException e) {
+            return DataLayout.token(data);
+        }
     }
 
     @Override
