@@ -134,9 +134,7 @@ class DevicesTest {
                 .orElse(0L);
     }
 
-    @Test
-    @Order(1)
-    void isoIsImportedAndBootedWithTheRequestedDevices() throws IOException, InterruptedException {
+    private static void bootIso() throws IOException, InterruptedException {
         cli.run(
                         "run",
                         iso.toString(),
@@ -152,6 +150,12 @@ class DevicesTest {
                         "node-1")
                 .ok();
         awaitBeats(member(0));
+    }
+
+    @Test
+    @Order(1)
+    void isoIsImportedAndBootedWithTheRequestedDevices() throws IOException, InterruptedException {
+        bootIso();
         assertTrue(cli.run("image", "ls").ok().out().contains(VM));
         assertEquals(1, networks(first));
         assertTrue(Files.exists(member(0).vmFolder(VM).resolve("console.sock")));
@@ -192,7 +196,10 @@ class DevicesTest {
     @Test
     @Order(6)
     @Tag("soak")
-    void aRestartedNodeKeepsTheNetworkOfARunningVm() throws IOException {
+    void aRestartedNodeKeepsTheNetworkOfARunningVm() throws IOException, InterruptedException {
+        if (Files.notExists(member(0).vmFolder(VM))) {
+            bootIso(); // 'soak tests' runs only the tagged steps.
+        }
         LocalCluster.killNode(member(0));
         nodes.start(member(0));
         nodes.awaitState(member(0), "member", TIMEOUT_MS);
