@@ -176,8 +176,8 @@ ok "the old version is deleted after its last VM"
 member run -d --name last --host "$first_host" busybox sleep 100000
 eventually mark last
 # The service must shut down its own host, although root's context selects the other one.
-created=$(stardust token create remote --role administrator -o json)
-grep -o 'sdt1[^"]*' <<<"$created" | stardust login 127.0.0.1:7710 --fingerprint "$(grep -oE '[0-9a-f]{64}' <<<"$created")"
+created=$(stardust token create remote --role administrator --format '{{.token}} {{.fingerprint}}')
+stardust login 127.0.0.1:7710 --fingerprint "${created#* }" <<<"${created% *}"
 restart_as_in_a_reboot
 stardust context use local
 never_restarted last
