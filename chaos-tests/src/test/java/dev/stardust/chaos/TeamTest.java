@@ -248,7 +248,7 @@ class TeamTest {
         ann.run("load", "-i", archive.toString()).ok();
         ann.run("run", "--net", "none", "app", "true").refused(125, "kernel");
         Path iso = Files.write(nodes.folder().resolve("disc.iso"), new byte[1 << 20]);
-        ann.run("run", "-d", iso.toString()).refused(6, "ann-disc");
+        ann.run("run", "-d", iso.toString()).refused(1, "the CD of VM ann-disc is not an ISO");
     }
 
     /** Returns a copy of the lost host's credentials. */
