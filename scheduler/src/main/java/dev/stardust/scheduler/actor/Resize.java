@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.ResizeEntry;
+import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.network.PortForward;
@@ -106,6 +107,16 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
                     ErrorCode.CONFLICT,
                     vm,
                     "a deploy of " + vm.deployment() + " has not finished. Wait for it, or deploy again");
+        }
+        // The promotion applies a plan that lacks this change, and would delete an added disk.
+        if (picture.find(Kind.ROLLOUTS, vm.deployment())
+                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
+                .isPresent()) {
+            throw refused(
+                    ErrorCode.CONFLICT,
+                    vm,
+                    "the update of " + vm.deployment()
+                            + " is held after its canaries. Promote it or roll it back first");
         }
         if (!vm.spec().equals(seen.spec()) || !Objects.equals(vm.first(), seen.first())) {
             throw refused(ErrorCode.CONFLICT, vm, "another request has just changed it. Try again");

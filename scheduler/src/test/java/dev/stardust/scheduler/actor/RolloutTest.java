@@ -495,6 +495,11 @@ final class RolloutTest {
                 ErrorCode.CONFLICT,
                 assertThrows(ClusterException.class, () -> begin(file("", 2, 64)))
                         .code());
+        VmEntry waiting = now().vms().get("v-2");
+        Resize resize = Resize.of(waiting, waiting.resized(waiting.spec().sized(1, 96)), 30, null);
+        String refusal =
+                assertThrows(ClusterException.class, () -> resize.plan(now())).getMessage();
+        assertTrue(refusal.contains("is held after its canaries"), refusal);
 
         commit(new Promote("d", false, null).plan(now()).change());
         Rollout next = resumed();
