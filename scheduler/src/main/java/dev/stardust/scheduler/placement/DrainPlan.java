@@ -219,6 +219,13 @@ public final class DrainPlan {
             MovePlan move = picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
                     ? MovePlan.of(picture, hosts, vm, views, member -> restartOf(views.get(member)))
                     : withOlderNodes(picture.vms().get(vm), views.get(vm));
+            if (move.method() == MovePlan.Method.LIVE
+                    && move.vms().stream()
+                            .anyMatch(other ->
+                                    settled.contains(other) && steps.get(other).fate() == Fate.RESTS)) {
+                stay(vm, "it shares a volume with a VM that stays on the host during the shutdown");
+                return;
+            }
             move.vms().stream()
                     .filter(other -> settled.contains(other) && steps.get(other).fate() != Fate.RESTS)
                     .findFirst()

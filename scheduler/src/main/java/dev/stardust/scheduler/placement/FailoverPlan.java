@@ -112,7 +112,7 @@ public final class FailoverPlan {
     }
 
     /** Returns a penalty for each host on which another VM publishes one of this VM's ports. */
-    private static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
+    static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
         List<PortForward> ports = vm.hostPorts();
         Map<String, Double> taken = new HashMap<>();
         if (!ports.isEmpty()) {

@@ -122,6 +122,10 @@ public record MovePlan(
                                                 : "")
                                 : demandToBoot(picture, member))
                         .toList());
+        for (String member : group) {
+            demand = demand.liking(
+                    FailoverPlan.portsTaken(picture, picture.vms().get(member).spec()));
+        }
         return new MovePlan(
                 live.isEmpty() ? Method.OFFLINE : Method.LIVE,
                 group,

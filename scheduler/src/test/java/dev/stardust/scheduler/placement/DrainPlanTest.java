@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.DeviceEdits;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -20,11 +21,13 @@ import dev.stardust.vm.catalog.ShutdownEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
@@ -113,6 +116,33 @@ final class DrainPlanTest {
                 List.of(),
                 plan(picture(sharingAVolume(shutdown)), new DrainEntry(null), "stopped", "stopped")
                         .volumes());
+    }
+
+    @Test
+    void aShutdownDoesNotSeparateVmsThatShareAVolume() {
+        Picture picture =
+                picture(sharingAVolume(Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, false, List.of()))));
+        for (String state : List.of("stopped", "sleeping")) {
+            assertEquals(List.of(Fate.RESTS, Fate.STAYS), fates(plan(picture, new DrainEntry(null), "running", state)));
+        }
+    }
+
+    @Test
+    void aDrainAvoidsAHostOnWhichThePublishedPortIsTaken() {
+        ResolvedSpec web =
+                DeviceEdits.addNetwork(SPEC, new VmSpec.Network(null, null, 1500, 0, PortForward.parse("8080:80")));
+        Picture picture = picture(
+                Kind.DRAINS.put("source", new DrainEntry(null)),
+                Kind.VMS.put("web", new VmEntry(web, "", "", null, null)),
+                host("large", 65536, HostEntry.LEVEL),
+                Kind.ALIVE.put("large", "boot"),
+                Kind.VMS.put("twin", new VmEntry(web.toBuilder().name("twin").build(), "", "", null, null)),
+                Kind.PLACEMENTS.put("twin", new Placement("large", 1)));
+        assertEquals(
+                "target",
+                DrainPlan.of(picture, "source", Map.of("web", view("web", "running")), 1)
+                        .get(0)
+                        .to());
     }
 
     @Test
