@@ -92,6 +92,12 @@ record RouterPlan(
                 }
             }
         }
+        // A stopped surplus replica keeps its old mapping, whose address must not expose the serving replicas.
+        for (List<Backend> backends : ports.values()) {
+            if (!serving(backends).isEmpty()) {
+                backends.removeIf(backend -> backend.vm().service() == NetworkMember.Service.OUT);
+            }
+        }
         return ports;
     }
 

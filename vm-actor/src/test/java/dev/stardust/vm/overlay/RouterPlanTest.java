@@ -110,6 +110,19 @@ class RouterPlanTest {
     }
 
     @Test
+    void stoppedReplicaReservesItsOldAddressOnlyWhileNoReplicaServes() {
+        assertEquals(List.of("127.0.0.1:8080:80"), mappingsBesideStoppedReplica(Service.IN));
+        assertEquals(List.of("127.0.0.1:8080:80", "8080:80"), mappingsBesideStoppedReplica(Service.OUT));
+    }
+
+    private static List<String> mappingsBesideStoppedReplica(Service service) {
+        RouterPlan plan = plan(List.of(vm(0, "b", service, "127.0.0.1:8080:80"), vm(1, "b", Service.OUT, "8080:80")));
+        return plan.published().get("8080").stream()
+                .map(backend -> backend.port().toString())
+                .toList();
+    }
+
+    @Test
     void hostModePublishesOnlyWhereTheVmRunsAndKeepsTheClientsAddress() {
         assertEquals(
                 Map.of(),
