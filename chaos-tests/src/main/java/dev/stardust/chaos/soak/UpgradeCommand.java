@@ -157,6 +157,7 @@ final class UpgradeCommand implements Callable<Integer> {
 
         Member secondNow = step("upgrade node-2 while an old node is the leader", () -> replace(second, "two"));
         step("an upgraded node works with the old leader", () -> workTogether(secondNow, first));
+        step("fields that the old leader would ignore are refused", () -> refusesNewFields(secondNow));
         Member third = start("node-3", ports + 20, older);
         step("an old node joins through an upgraded node", () -> join(third, secondNow));
         long uptimeS = uptimeS(first);
@@ -176,6 +177,23 @@ final class UpgradeCommand implements Callable<Integer> {
         if (release.equals(Version.LATEST)) {
             step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(firstNow));
         }
+    }
+
+    private Member refusesNewFields(Member upgraded) throws IOException {
+        for (String field : List.of("freshDisk", "pruneReplicas")) {
+            Path file = Files.writeString(
+                    cluster.folder().resolve(field + ".yaml"),
+                    "name: early\nvms:\n  - {name: early, kernel: %s, memory: 32MiB, count: 2, %s: true}\n"
+                            .formatted(kernel, field));
+            String output;
+            try {
+                output = run(upgraded, "deploy", file.toString());
+            } catch (ToolException e) {
+                output = e.getMessage();
+            }
+            require(output.contains("runs an older Stardust version"), field + " was not refused: " + output);
+        }
+        return upgraded;
     }
 
     /** Leaves a sleeping VM with a file in its memory, and a stopped VM that has changed a file of its layers. */

@@ -119,7 +119,8 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                                     .forEach(picture::requireLevel);
                             if (entries.stream()
                                     .anyMatch(vm -> vm.ruled().startup() != null
-                                            || vm.ruled().freshDisk() != null)) {
+                                            || vm.ruled().freshDisk() != null
+                                            || vm.ruled().pruneReplicas() != null)) {
                                 picture.requireLevel(HostEntry.APPLICATION_LEVEL);
                             }
                             List<DiskResize> resizes =
