@@ -119,7 +119,7 @@ class UpTest {
         String join = "on_b " + printed.substring(printed.indexOf("stardust up --join"));
         run(6, join.replace(":7700", ":7750"), "no node listens there");
         run(0, join, "b is up at 10.77.0.2:7700, in a cluster of 2 hosts");
-        run(4, join.replaceFirst("[0-9a-f]{64}", "0".repeat(64)), "another cluster");
+        run(4, join.replaceFirst("[0-9a-f]{64}", "0".repeat(64)), "another cluster", "rotate-ca", "omit --join");
         assertFalse(run(0, join.replace("10.77.0.1", "10.77.0.3")).contains("Joining"));
         run(0, "on_b stardust migrate v --to b && stardust cluster status", "with TLS");
         run(4, "stardust up --bind 127.0.0.1", "cannot move the node");

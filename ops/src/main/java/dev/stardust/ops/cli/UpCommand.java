@@ -151,7 +151,9 @@ final class UpCommand implements Callable<Integer> {
             throw new CliException(
                     CliException.CONFLICT,
                     "cannot join " + join
-                            + ": this node already belongs to another cluster. To set its images and volumes aside, stop its VMs, run the following, and join again:\n  "
+                            + ": this node already belongs to another cluster, or the token predates a 'cluster rotate-ca'."
+                            + " To keep the node in its cluster, omit --join and the token."
+                            + " To set its images and volumes aside, stop its VMs, run the following, and join again:\n  "
                             + sudo() + data.command("down") + " && " + sudo() + "mv -T " + ShellText.quote(node.data())
                             + " "
                             + ShellText.quote(node.data() + ".old"));
