@@ -131,12 +131,7 @@ public record DeploymentChanges(
     }
 
     private boolean isHeld(String name) {
-        return node.get()
-                .catalog()
-                .now()
-                .find(Kind.ROLLOUTS, name)
-                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
-                .isPresent();
+        return RolloutEntry.held(node.get().catalog().now(), name).isPresent();
     }
 
     /** Acts on each VM after all VMs that depend on it. */

@@ -169,12 +169,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
     }
 
     private List<String> withHold(String deployment, List<String> news) {
-        boolean held = node.get()
-                .catalog()
-                .now()
-                .find(Kind.ROLLOUTS, deployment)
-                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
-                .isPresent();
+        boolean held = RolloutEntry.held(node.get().catalog().now(), deployment).isPresent();
         return !held
                 ? news
                 : Stream.concat(

@@ -29,9 +29,7 @@ final class ApplicationPlan {
 
     /** Refuses a deploy that a held update, an older node or a missing health check would get wrong. */
     static void requirePossible(Picture picture, String deployment, List<VmEntry> wanted) {
-        if (picture.find(Kind.ROLLOUTS, deployment)
-                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
-                .isPresent()) {
+        if (RolloutEntry.held(picture, deployment).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot change deployment " + deployment

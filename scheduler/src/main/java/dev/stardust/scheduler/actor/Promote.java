@@ -25,8 +25,7 @@ public record Promote(String deployment, boolean back, ActorRef<Scheduler.Decide
 
     @Override
     public WishPlan plan(Picture picture, String id) {
-        RolloutEntry entry = picture.find(Kind.ROLLOUTS, deployment)
-                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
+        RolloutEntry entry = RolloutEntry.held(picture, deployment)
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.CONFLICT,
                         "deployment " + deployment + " has no held update: 'stardust deployment ls' shows its status"))

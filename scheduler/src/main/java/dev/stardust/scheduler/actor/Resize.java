@@ -109,9 +109,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
                     "a deploy of " + vm.deployment() + " has not finished. Wait for it, or deploy again");
         }
         // The promotion applies a plan that lacks this change, and would delete an added disk.
-        if (picture.find(Kind.ROLLOUTS, vm.deployment())
-                .filter(rollout -> rollout.state() == RolloutEntry.State.HELD)
-                .isPresent()) {
+        if (RolloutEntry.held(picture, vm.deployment()).isPresent()) {
             throw refused(
                     ErrorCode.CONFLICT,
                     vm,

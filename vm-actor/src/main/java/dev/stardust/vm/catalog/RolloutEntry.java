@@ -1,6 +1,7 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.vm.spec.Update;
+import java.util.Optional;
 
 /**
  * The value of {@code rollouts/DEPLOYMENT}: a deploy that is in progress, or an update that is halted or held. The next leader resumes it.
@@ -47,6 +48,11 @@ public record RolloutEntry(
             String note,
             String failure) {
         this(id, state, update, changes, previous, revision, previousSize, note, failure, null, null);
+    }
+
+    /** Returns the deployment's update if it is held after its canaries. */
+    public static Optional<RolloutEntry> held(Picture picture, String deployment) {
+        return picture.find(Kind.ROLLOUTS, deployment).filter(rollout -> rollout.state() == State.HELD);
     }
 
     /** Returns the entry of a large deploy. */
