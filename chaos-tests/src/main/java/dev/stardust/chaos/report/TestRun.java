@@ -37,6 +37,7 @@ public final class TestRun {
     private final Map<String, Integer> places = new TreeMap<>();
     private final Map<String, Double> classSeconds = new TreeMap<>();
     private final Set<String> classes = new TreeSet<>();
+    private final Set<String> emptyReports = new TreeSet<>();
     private final List<String> skipped = new ArrayList<>();
     private final List<String> notRunHere = new ArrayList<>();
     private final List<String> stalled = new ArrayList<>();
@@ -80,8 +81,11 @@ public final class TestRun {
 
     private void add(SurefireReport report, String place) {
         classSeconds.merge(shortName(report.type()), report.seconds(), Double::sum);
+        if (report.cases().isEmpty()) {
+            emptyReports.add(topLevel(report.type()));
+        }
         for (TestCase test : report.cases()) {
-            classes.add(test.type().replaceFirst("\\$.*", ""));
+            classes.add(topLevel(test.type()));
             // Arguments and invocation numbers vary between runs.
             String name = shortName(test.type()) + " " + test.method().replaceFirst("[({\\[].*", "");
             tests.merge(name, 1, Integer::sum);
@@ -116,6 +120,10 @@ public final class TestRun {
         }
     }
 
+    private static String topLevel(String type) {
+        return type.replaceFirst("\\$.*", "");
+    }
+
     private static String shortName(String type) {
         return type.replaceFirst("^dev\\.stardust\\.", "");
     }
@@ -123,6 +131,11 @@ public final class TestRun {
     private static String line(String message) {
         String text = message.strip().replaceAll("\\s+", " ");
         return text.length() > MAX_MESSAGE_LENGTH ? text.substring(0, MAX_MESSAGE_LENGTH) + "..." : text;
+    }
+
+    /** Test classes that started but ran no test. Surefire records no skip for a failed assumption in {@code @BeforeAll}. */
+    private List<String> abortedClasses() {
+        return emptyReports.stream().filter(type -> !classes.contains(type)).toList();
     }
 
     /** Test classes that were built and are in no report. */
@@ -190,7 +203,7 @@ public final class TestRun {
         TestRun run = read(project, inLabs);
         run.printTimes(project, out);
         run.printSummary(out);
-        List<String> missing = whole ? run.classesNotRun(project) : List.of();
+        List<String> missing = whole ? run.classesNotRun(project) : run.abortedClasses();
         missing.forEach(name -> out.println("stardust: test class did not run: " + name));
         if (whole) {
             Path list = Files.createDirectories(project.resolve("target")).resolve("tests.txt");

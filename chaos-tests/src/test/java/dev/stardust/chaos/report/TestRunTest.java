@@ -71,6 +71,16 @@ class TestRunTest {
     }
 
     @Test
+    void classThatAbortsBeforeItsFirstTestFailsAPartialRun() throws IOException {
+        Files.writeString(
+                project.resolve("m/target/surefire-reports/TEST-empty.xml"),
+                "<testsuite name='dev.stardust.a.VmmTest' tests='0' skipped='0'/>");
+        assertEquals(1, judge(false, "test class did not run: dev.stardust.a.VmmTest"));
+        report("TEST-nested.xml", "<testcase name='b' classname='dev.stardust.a.VmmTest$Nested'/>");
+        assertEquals(0, judge(false));
+    }
+
+    @Test
     void passOnRetryFailsTheRunUnlessTheEmulatorStalled() throws IOException {
         String retried =
                 """
@@ -109,8 +119,9 @@ class TestRunTest {
                 Files.createDirectories(project.resolve("target")).resolve("stages.txt"),
                 "65 build\n600 tests of modules\n");
         Path reports = project.resolve("m/target/surefire-reports");
-        Files.writeString(reports.resolve("TEST-a.xml"), "<testsuite name=\"dev.stardust.a.ATest\" time=\"7.4\"/>");
-        Files.writeString(reports.resolve("TEST-z.xml"), "<testsuite name=\"dev.stardust.a.ZTest\" time=\"1,204.2\"/>");
+        String timed = "<testsuite name='%1$s' time='%2$s'><testcase name='b' classname='%1$s'/></testsuite>";
+        Files.writeString(reports.resolve("TEST-a.xml"), timed.formatted("dev.stardust.a.ATest", "7.4"));
+        Files.writeString(reports.resolve("TEST-z.xml"), timed.formatted("dev.stardust.a.ZTest", "1,204.2"));
         assertEquals(
                 0,
                 judge(

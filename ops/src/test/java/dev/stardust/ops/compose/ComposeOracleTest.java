@@ -18,7 +18,7 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,8 +32,8 @@ final class ComposeOracleTest {
     @TempDir
     Path directory;
 
-    @BeforeAll
-    static void requireOracle() throws Exception {
+    @BeforeEach
+    void requireOracle() throws Exception {
         assumeTrue(
                 new ProcessBuilder("sh", "-c", "docker-compose config --help | grep -q -- --format")
                                 .start()
