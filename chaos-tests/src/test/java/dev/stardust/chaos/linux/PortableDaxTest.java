@@ -138,9 +138,10 @@ class PortableDaxTest {
                         .filter(process -> process.info().command().orElse("").endsWith("/mapped-copy"))
                         .findFirst()
                         .orElseThrow());
+                int mapped = common.size();
                 common.retainAll(PageFrames.readOnlyShared(pair.guestProcess(vm)));
                 LayerCache cache = LayerCache.of(pair.first(), CONTAINER);
-                System.out.println(common.size() + " of " + pages + " pages in common; " + cache);
+                System.out.println(common.size() + " of the container's " + mapped + " pages in common; " + cache);
                 return common.size() == pages && cache.layerFileBytes() < SHARED_MIB << 19;
             } catch (Exception e) {
                 throw new IllegalStateException(e);
