@@ -3,6 +3,7 @@ package dev.stardust.chaos.linux;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
@@ -141,7 +142,7 @@ class MoveAnythingTest {
             String own = fill("box", "/a", 24);
             String data = fill("box", "/data/a", 24);
 
-            String job = slowMove("box");
+            String job = slowMove("box", "node-3");
             user.type("start box").refused(4, "moving to another host");
             user.type("snapshot create box").refused(6, "moving to node-3");
             user.type("volume resize data 20GiB").refused(4, "is being copied");
@@ -149,13 +150,13 @@ class MoveAnythingTest {
             assertFails(job, "cancelled");
             assertSum("box", own);
 
-            String stopped = slowMove("box");
+            String stopped = slowMove("box", "node-3");
             user.out("stop box");
             assertFails(stopped, "cancelled");
             assertAt("box", "node-2", "stopped");
 
             for (String host : List.of("node-3", "node-2")) {
-                String interrupted = slowMove("box");
+                String interrupted = slowMove("box", "node-3");
                 Member node = user.nodes().member(host);
                 LocalCluster.killNode(node);
                 user.nodes().start(node);
@@ -177,7 +178,7 @@ class MoveAnythingTest {
             startGuest("paused");
             user.out("pause paused");
             long beats = beats("paused");
-            String live = slowMove("paused");
+            String live = slowMove("paused", "node-3");
             user.out("migrate paused --cancel");
             user.await(live, "state", "failed");
             assertAt("paused", "node-2", "paused");
@@ -188,11 +189,12 @@ class MoveAnythingTest {
             user.out("sleep paused");
             assertTrue(user.out("migrate paused --to node-2").contains("paused is sleeping on node-2: "));
             user.type("migrate paused --restart").refused(6, "it is sleeping");
-            String waking = slowMove("paused");
+            // Not to node-3, which has cached the VM's memory: that move would finish at once.
+            String waking = slowMove("paused", "node-1");
             user.out("wake paused");
             user.await(waking, "state", "done");
             assertContinues("paused", beats("paused"));
-            assertAt("paused", "node-3", "running");
+            assertAt("paused", "node-1", "running");
             user.out("migrate paused --to node-2");
             assertTrue(user.out("migrate paused --restart").matches("(?s).*paused runs on node-[13]: .*, restarted\n"));
         }
@@ -233,18 +235,19 @@ class MoveAnythingTest {
         }
     }
 
-    /** Starts a move to node-3 at 1 MiB/s, waits until it has made progress, and returns the path of its job. */
-    private String slowMove(String vm) {
+    /** Starts a move at 1 MiB/s, waits until it has made progress, and returns the path of its job. */
+    private String slowMove(String vm, String target) {
         String job = "/jobs/"
                 + user.nodes()
                         .client(user.at())
-                        .post("/vms/" + vm + "/migrate", Map.of("to", "node-3", "mibPerSecond", 1))
+                        .post("/vms/" + vm + "/migrate", Map.of("to", target, "mibPerSecond", 1))
                         .path("job")
                         .asText();
-        LocalCluster.await(
-                "the move has made progress",
-                Operator.LIMIT_MS,
-                () -> user.get(job).at("/result/going/percent").asInt() > 0);
+        LocalCluster.await("the move has made progress", Operator.LIMIT_MS, () -> {
+            JsonNode status = user.get(job);
+            assertEquals("running", status.path("state").asText(), status::toString);
+            return status.at("/result/going/percent").asInt() > 0;
+        });
         return job;
     }
 
