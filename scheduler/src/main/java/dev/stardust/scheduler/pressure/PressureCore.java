@@ -60,6 +60,7 @@ final class PressureCore {
     private final Map<Step, Long> notBeforeMs = new HashMap<>();
     private final Map<Action, Long> firstTriedMs = new EnumMap<>(Action.class);
     private String shortage = "";
+    private boolean critical;
 
     /** If no VM can sleep, this one may exceed the node's memory. Otherwise the paused VMs would wait for each other. */
     private String exempt = "";
@@ -129,7 +130,7 @@ final class PressureCore {
                                 startedMs.keySet().stream().map(Step::vm))
                         .collect(Collectors.toSet()));
         for (Guest guest : guests) {
-            History history = histories.computeIfAbsent(guest.name(), first -> new History());
+            History history = histories.computeIfAbsent(guest.name(), first -> newHistory());
             long change = guest.bytes() - history.bytes;
             if (change >= GROWTH_BYTES) {
                 history.growingUntilMs = history.bytes > 0 ? nowMs + GROWING_MS : history.growingUntilMs;
@@ -138,6 +139,18 @@ final class PressureCore {
                 history.bytes = guest.bytes();
             }
         }
+    }
+
+    /**
+     * A start that was admitted earlier can finish during a critical shortage. Its guest counts as growing at once, because
+     * it could use up the margin before two measurements show its growth.
+     */
+    private History newHistory() {
+        History history = new History();
+        if (critical) {
+            history.growingUntilMs = nowMs + GROWING_MS;
+        }
+        return history;
     }
 
     private void updateShortage() {
@@ -162,7 +175,7 @@ final class PressureCore {
     }
 
     private void pauseGrowing() {
-        boolean critical = Limit.above(binding(), Limit.CRITICAL) < 0;
+        critical = Limit.above(binding(), Limit.CRITICAL) < 0;
         if (!critical || awake().noneMatch(guest -> guest.name().equals(exempt))) {
             exempt = "";
         }

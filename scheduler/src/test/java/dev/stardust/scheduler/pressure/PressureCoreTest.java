@@ -123,6 +123,13 @@ class PressureCoreTest {
     }
 
     @Test
+    void guestThatStartsDuringACriticalShortageIsPausedBeforeItIsMeasured() {
+        growUntilPaused();
+        running("late", 0);
+        assertEquals("THROTTLE late, PAUSE late", update());
+    }
+
+    @Test
     void ifNoVmCanSleepOneContinuesUntilTheMachineIsShort() {
         growUntilPaused();
         assertEquals("SLEEP b", next(false));
