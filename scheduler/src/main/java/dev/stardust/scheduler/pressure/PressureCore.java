@@ -107,6 +107,20 @@ final class PressureCore {
         return steps;
     }
 
+    /**
+     * Responds to a critical shortage at the kernel's limits while a measurement is unfinished. Returns the steps that
+     * pause new guests, and those that were growing at the last update.
+     */
+    List<Step> pauseUnmeasured(List<Limit> kernelLimits, List<Guest> hostGuests) {
+        limits = kernelLimits;
+        guests = hostGuests;
+        steps = new ArrayList<>();
+        critical = true;
+        remember();
+        pauseGrowing();
+        return steps;
+    }
+
     void finished(long atMs, Step step, boolean succeeded) {
         long tookMs = atMs - startedMs.remove(step);
         Action action = step.action();

@@ -10,9 +10,10 @@ import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.SystemMemory;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,12 +68,12 @@ public final class PressureMonitor implements AutoCloseable {
     /** Returns the time until the next look. */
     private long poll() throws IOException {
         Picture picture = host.catalog().now();
-        List<Limit> limits =
-                new ArrayList<>(system.read().stream().map(Limit::of).toList());
+        List<Limit> limits = kernelLimits();
         boolean overbooked = Overcommit.isOverbooked(picture, host.id());
         MemoryMeter.Sample sample = MemoryMeter.Sample.NONE;
         if (overbooked || Limit.above(limits, WATCH_MARGINS) < 0) {
-            sample = meter.measure();
+            sample = measure(picture);
+            limits = kernelLimits();
             survey.sampleIdleTimes(nowMs(), !shortage.isEmpty());
         }
         long untilCritical = Limit.above(limits, Limit.CRITICAL);
@@ -83,7 +84,7 @@ public final class PressureMonitor implements AutoCloseable {
             // The next deploy may overbook the host at any time.
             untilCritical = Math.min(untilCritical, node.above(Limit.CRITICAL));
             if (overbooked) {
-                limits.add(node);
+                limits = Stream.concat(limits.stream(), Stream.of(node)).toList();
             }
         }
         List<PressureCore.Step> steps = core.update(nowMs(), limits, survey.guests(picture, sample));
@@ -91,6 +92,28 @@ public final class PressureMonitor implements AutoCloseable {
         announce(core.shortage());
         steps.forEach(this::perform);
         return Math.max(MIN_POLL_MS, Math.min(MAX_POLL_MS, untilCritical / BYTES_PER_MS));
+    }
+
+    private List<Limit> kernelLimits() throws IOException {
+        return system.read().stream().map(Limit::of).toList();
+    }
+
+    /** A measurement can take seconds while many guests grow, so the kernel's limits are watched meanwhile. */
+    private MemoryMeter.Sample measure(Picture picture) throws IOException {
+        CompletableFuture<MemoryMeter.Sample> measured = CompletableFuture.supplyAsync(
+                meter::measure, Background.shared().executor("memory-meter"));
+        while (measured.copy()
+                        .completeOnTimeout(null, MIN_POLL_MS, TimeUnit.MILLISECONDS)
+                        .join()
+                == null) {
+            List<Limit> limits = kernelLimits();
+            if (Limit.above(limits, Limit.CRITICAL) < 0) {
+                admission.setAvailable(-1);
+                core.pauseUnmeasured(limits, survey.guests(picture, MemoryMeter.Sample.NONE))
+                        .forEach(this::perform);
+            }
+        }
+        return measured.join();
     }
 
     private void perform(PressureCore.Step step) {

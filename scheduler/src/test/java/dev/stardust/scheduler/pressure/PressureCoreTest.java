@@ -34,10 +34,15 @@ class PressureCoreTest {
     /** Returns the new steps, without finishing the earlier ones. */
     private String update() {
         long used = guests.values().stream().mapToLong(Guest::bytes).sum();
-        List<Limit> limits = List.of(
-                Limit.of(new SystemMemory.Limit("the machine", 4L << 30, machineFreeMib << 20)),
-                Limit.ofNode(1_000L << 20, used));
-        List<PressureCore.Step> steps = core.update(++nowMs, limits, List.copyOf(guests.values()));
+        List<Limit> limits = List.of(machine(), Limit.ofNode(1_000L << 20, used));
+        return started(core.update(++nowMs, limits, List.copyOf(guests.values())));
+    }
+
+    private Limit machine() {
+        return Limit.of(new SystemMemory.Limit("the machine", 4L << 30, machineFreeMib << 20));
+    }
+
+    private String started(List<PressureCore.Step> steps) {
         pending.addAll(steps);
         return steps.stream()
                 .map(step -> (step.action() + " " + step.vm()).strip())
@@ -127,6 +132,22 @@ class PressureCoreTest {
         growUntilPaused();
         running("late", 0);
         assertEquals("THROTTLE late, PAUSE late", update());
+    }
+
+    @Test
+    void growingGuestsArePausedWhileAMeasurementIsUnfinished() {
+        running("a", 100);
+        running("steady", 100);
+        next();
+        running("a", 200);
+        assertEquals("", next());
+        machineFreeMib = 100;
+        List.of("a", "late", "steady").forEach(name -> running(name, 0));
+        assertEquals(
+                "THROTTLE a, THROTTLE late, PAUSE a, PAUSE late",
+                started(core.pauseUnmeasured(List.of(machine()), List.copyOf(guests.values()))));
+        running("steady", 100);
+        assertEquals("DROP_HOST_CACHES", update(), "the missing measurement did not look like growth");
     }
 
     @Test
