@@ -36,6 +36,7 @@ import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.hotplug.BootHardware;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.FolderMount;
@@ -399,6 +400,19 @@ final class ResizeTest {
         HostEntry old = new HostEntry("old", null, 1024, 2, null, true, 2, true, HostEntry.PERSISTENT_MEMORY_LEVEL);
         assertTrue(old.unfitFor(vm().spec()).isEmpty());
         assertTrue(old.unfitFor(SizeEdits.withLimits(vm().spec(), 4, 0)).isPresent());
+    }
+
+    @Test
+    void aMacTakesASavedVmUnlessItHasHotplugLimits() {
+        HostEntry mac =
+                new HostEntry("mac", null, 1024, 2, null, false, 2, true, HostEntry.LEVEL, Map.of(), null, "macos");
+        HostEntry old = new HostEntry("old", null, 1024, 2, null, true, 2, true, HostEntry.PERSISTENT_MEMORY_LEVEL);
+        ResolvedSpec saved = BootHardware.assign(vm().spec(), true).toBuilder()
+                .memory("memory")
+                .build();
+        assertTrue(old.unfitFor(saved).orElseThrow().contains("without hotplug"));
+        assertTrue(mac.unfitFor(saved).isEmpty());
+        assertTrue(mac.unfitFor(SizeEdits.withLimits(vm().spec(), 4, 0)).isPresent());
     }
 
     @Test

@@ -299,14 +299,14 @@ public record HostEntry(
         if (spec.extras().persistentMemory() != null && system != null) {
             return Optional.of("runs " + system + ", but persistent memory requires a Linux host");
         }
-        if ((spec.extras().hardware() != null && spec.memory() != null)
-                || !spec.extras().shape().equals(Shape.DEFAULT)) {
-            if (level < HOTPLUG_LEVEL) {
-                return Optional.of("runs an older Stardust without hotplug");
-            }
-            if (system != null) {
-                return Optional.of("runs " + system + ", but the VM's hotplug settings require a Linux host");
-            }
+        boolean hasHotplugSettings = !spec.extras().shape().equals(Shape.DEFAULT);
+        if (level < HOTPLUG_LEVEL
+                && (hasHotplugSettings || (spec.extras().hardware() != null && spec.memory() != null))) {
+            return Optional.of("runs an older Stardust without hotplug");
+        }
+        // Other systems boot a saved VM from its disks, so the hardware of its saved memory does not matter there.
+        if (hasHotplugSettings && system != null) {
+            return Optional.of("runs " + system + ", but the VM's hotplug settings require a Linux host");
         }
         if (spec.extras().hardware() != null && spec.extras().hardware().elastic() && level < DENSITY_LEVEL) {
             return Optional.of("runs an older Stardust without overcommit");
