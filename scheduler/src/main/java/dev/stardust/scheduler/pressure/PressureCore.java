@@ -143,8 +143,15 @@ final class PressureCore {
                                 guests.stream().map(Guest::name),
                                 startedMs.keySet().stream().map(Step::vm))
                         .collect(Collectors.toSet()));
+        // A guest that starts during a critical shortage could use up the margin before two measurements show its
+        // growth. The guests of a restarted node are unknown too, but they are not new.
+        boolean newGuestsGrow = critical && !histories.isEmpty();
         for (Guest guest : guests) {
-            History history = histories.computeIfAbsent(guest.name(), first -> newHistory());
+            boolean isNew = !histories.containsKey(guest.name());
+            History history = histories.computeIfAbsent(guest.name(), first -> new History());
+            if (isNew && newGuestsGrow) {
+                history.growingUntilMs = nowMs + GROWING_MS;
+            }
             long change = guest.bytes() - history.bytes;
             if (change >= GROWTH_BYTES) {
                 history.growingUntilMs = history.bytes > 0 ? nowMs + GROWING_MS : history.growingUntilMs;
@@ -153,18 +160,6 @@ final class PressureCore {
                 history.bytes = guest.bytes();
             }
         }
-    }
-
-    /**
-     * A start that was admitted earlier can finish during a critical shortage. Its guest counts as growing at once, because
-     * it could use up the margin before two measurements show its growth.
-     */
-    private History newHistory() {
-        History history = new History();
-        if (critical) {
-            history.growingUntilMs = nowMs + GROWING_MS;
-        }
-        return history;
     }
 
     private void updateShortage() {

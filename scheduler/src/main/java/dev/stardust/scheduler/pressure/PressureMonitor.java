@@ -107,7 +107,7 @@ public final class PressureMonitor implements AutoCloseable {
                         .join()
                 == null) {
             List<Limit> limits = kernelLimits();
-            if (Limit.above(limits, Limit.CRITICAL) < 0) {
+            if (Limit.above(limits, Limit.CRITICAL) < 0 && !lane.isShutdown()) {
                 admission.setAvailable(-1);
                 core.pauseUnmeasured(limits, survey.guests(picture, MemoryMeter.Sample.NONE))
                         .forEach(this::perform);

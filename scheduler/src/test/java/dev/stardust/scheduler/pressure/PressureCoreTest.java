@@ -151,6 +151,15 @@ class PressureCoreTest {
     }
 
     @Test
+    void aRestartedNodeDoesNotTakeItsGuestsForNewOnes() {
+        machineFreeMib = 100;
+        running("a", 0);
+        running("b", 0);
+        assertEquals("", started(core.pauseUnmeasured(List.of(machine()), List.copyOf(guests.values()))));
+        assertEquals("DROP_HOST_CACHES", update());
+    }
+
+    @Test
     void ifNoVmCanSleepOneContinuesUntilTheMachineIsShort() {
         growUntilPaused();
         assertEquals("SLEEP b", next(false));
