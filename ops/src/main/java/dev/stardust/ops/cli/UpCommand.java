@@ -153,7 +153,7 @@ final class UpCommand implements Callable<Integer> {
                     "cannot join " + join
                             + ": this node already belongs to another cluster, or the token predates a 'cluster rotate-ca'."
                             + " To keep the node in its cluster, omit --join and the token."
-                            + " To set its images and volumes aside, stop its VMs, run the following, and join again:\n  "
+                            + " To change clusters, stop the node's VMs, set its images and volumes aside as follows, and join again:\n  "
                             + sudo() + data.command("down") + " && " + sudo() + "mv -T " + ShellText.quote(node.data())
                             + " "
                             + ShellText.quote(node.data() + ".old"));
