@@ -169,8 +169,8 @@ class GuestBootTest {
                 assertTrue(shell(agent, "ip -4 addr show eth0").contains("10.0.2.15/24"));
                 assertTrue(shell(agent, "ip route").contains("default via 10.0.2.2 dev eth0"));
                 assertEquals("nameserver 10.0.2.3\n", shell(agent, "cat /etc/resolv.conf"));
-                // The button's driver may load after the guest is ready.
-                shell(agent, "while ! [ -e /dev/input/event0 ]; do sleep 0.1; done");
+                // The agent opens the button once all deferred drivers have loaded. An earlier press is lost.
+                shell(agent, "until ls -l /proc/1/fd | grep -q /dev/input/event; do sleep 0.1; done");
                 guest.pressPowerButton();
                 guest.awaitEnd(END_LIMIT_S);
             }
