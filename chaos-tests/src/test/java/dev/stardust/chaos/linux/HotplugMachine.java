@@ -146,10 +146,14 @@ final class HotplugMachine implements AutoCloseable {
     }
 
     private void awaitPrompt(int start) {
-        LocalCluster.await("the guest's shell responds", LIMIT_MS, () -> {
-            assertEquals(Phase.RUNNING, machine.statusNow().phase(), () -> machine.statusNow() + log());
-            return log().indexOf(PROMPT, start) >= 0;
-        });
+        try {
+            LocalCluster.await("the guest's shell responds", LIMIT_MS, () -> {
+                assertEquals(Phase.RUNNING, machine.statusNow().phase(), () -> machine.statusNow() + log());
+                return log().indexOf(PROMPT, start) >= 0;
+            });
+        } catch (IllegalStateException e) {
+            throw new IllegalStateException(e.getMessage() + "; its console:\n" + log(), e);
+        }
     }
 
     private String log() {
