@@ -257,14 +257,17 @@ class PublishedImagesTest {
         there.run("run", "-d", "--name", "lazy", url, "sh", "-c", "busybox md5sum /srv/data >/tmp/sum; sleep 1000")
                 .ok();
         awaitEvent("else-0", "is stalled");
-        there.run("exec", "lazy", "true").ok();
         // On a busy host, the recording of the first boot ends before the guest has read its disk.
         there.run("run", "--rm", url, "true").ok();
         LocalCluster.await("the boot set is recorded", LIMIT_MS, () -> nodes.client(node)
                 .post("/images/app/publication", Map.of())
                 .path("config")
                 .has("bootSet"));
-        assertEquals("", there.run("exec", "lazy", "cat", "/tmp/sum").ok().out());
+        LocalCluster.await("the guest waits", LIMIT_MS, () -> nodes.client(node)
+                .get("/vms/lazy")
+                .path("reason")
+                .asText()
+                .startsWith("waiting for"));
         LocalCluster.killNode(node);
         proxy.inject(Fault.NONE);
         nodes.start(node);

@@ -66,8 +66,11 @@ public final class ChunkFetch {
         return wireBytes.get();
     }
 
-    /** @param earlier a former content of the disk, from which unchanged chunks are taken; or null */
-    void manifests(List<ChunkId> roots, Volume earlier) throws IOException {
+    /**
+     * @param earlier a former content of the disk, from which unchanged chunks are taken; or null
+     * @param deferred the chunks to leave to lazy loading
+     */
+    void manifests(List<ChunkId> roots, Volume earlier, Set<ChunkId> deferred) throws IOException {
         List<Manifest> manifests = new ArrayList<>();
         for (ChunkId root : roots) {
             if (!root.isZero()) {
@@ -86,6 +89,7 @@ public final class ChunkFetch {
                         missing.add(manifest.id(i));
                     }
                 }
+                missing.removeIf(deferred::contains);
                 bring(missing);
                 doneBytes.addAndGet(bytes);
             }

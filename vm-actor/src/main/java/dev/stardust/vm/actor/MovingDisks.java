@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.DurableFolder;
@@ -19,10 +20,12 @@ import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -91,8 +94,20 @@ public final class MovingDisks {
         WriterLease lease = chunks.store().lease();
         try (lease;
                 Volume earlier = openKept(disk)) {
-            fetch.manifests(roots, earlier);
+            fetch.manifests(roots, earlier, disk.isVolume() ? Set.of() : chunksOfLoadingImages());
         }
+    }
+
+    /** No host may have these chunks yet, and a move must not depend on the image's server. */
+    private Set<ChunkId> chunksOfLoadingImages() throws IOException {
+        Set<ChunkId> ids = new HashSet<>();
+        for (String disk : catalog.now().all(Kind.IMAGE_LOADS).keySet()) {
+            Manifest manifest = ManifestStore.read(ChunkId.ofHex(disk), chunks.tier());
+            for (int i = 0; i < manifest.count(); i++) {
+                ids.add(manifest.id(i));
+            }
+        }
+        return ids;
     }
 
     private Volume openKept(DiskName disk) {
@@ -140,7 +155,7 @@ public final class MovingDisks {
         WriterLease lease = chunks.store().lease();
         try (lease) {
             try (Volume earlier = seed.openEarlier(layers.delta(layers.top()))) {
-                fetch.manifests(List.of(base), earlier);
+                fetch.manifests(List.of(base), earlier, Set.of());
             }
             List<WriteBatch> batches = replica.batches() == 0
                     ? List.of()
