@@ -18,6 +18,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
+import org.opentest4j.TestAbortedException;
 
 /**
  * Two node processes with a busybox image, whose VMs run on {@link #HYPERVISOR}. All test classes share one pair, which
@@ -68,7 +69,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         @Override
         public void handleTestExecutionException(ExtensionContext context, Throwable failure) throws Throwable {
             PortableNodes pair = store(context).get(PortableNodes.class, PortableNodes.class);
-            if (pair != null) {
+            if (pair != null && !(failure instanceof TestAbortedException)) {
                 failure.addSuppressed(new AssertionError(RecentLogs.of(pair.nodes)));
             }
             throw failure;
