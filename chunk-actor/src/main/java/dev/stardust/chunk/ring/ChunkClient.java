@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
@@ -37,6 +36,8 @@ final class ChunkClient {
     private final ChunkOutbox outbox;
     private final PeerBudgets budgets;
     private final long timeoutMs;
+    private final TransferTimeouts incoming;
+    private final TransferTimeouts outgoing;
     private final AsyncPermits gets = new AsyncPermits(CONCURRENT_GETS);
     private final Map<Long, PendingRequest> asked = new ConcurrentHashMap<>();
     /** Starts at a random value, so that responses to this host's previous process match no current request. */
@@ -63,6 +64,8 @@ final class ChunkClient {
         this.inbox = inbox;
         this.budgets = budgets;
         this.timeoutMs = timeoutMs;
+        this.incoming = new TransferTimeouts(timeoutMs, System::nanoTime);
+        this.outgoing = new TransferTimeouts(timeoutMs, System::nanoTime);
         this.outbox = outboxMaker.make(this::open);
     }
 
@@ -73,6 +76,11 @@ final class ChunkClient {
 
     ChunkOutbox outbox() {
         return outbox;
+    }
+
+    /** Returns the timeouts for all chunks that this host receives. */
+    TransferTimeouts incoming() {
+        return incoming;
     }
 
     /** Delivers a response to its pending request, or drops it if there is none. */
@@ -100,13 +108,11 @@ final class ChunkClient {
         long id = nextRequest.getAndIncrement();
         IncomingChunks arrivals = inbox.expect(host, id, ids);
         PendingRequest talk = send(host, epoch, new GetChunks(self, id, epoch, ChunkMessages.pack(ids), anywhere));
-        return talk.last(ChunksSent.class)
+        return talk.last(ChunksSent.class, incoming)
                 .thenCompose(sent -> {
                     List<ChunkId> missing = ChunkMessages.unpack(sent.missing());
                     arrivals.without(missing);
-                    return arrivals.all()
-                            .orTimeout(timeoutMs, TimeUnit.MILLISECONDS)
-                            .thenApply(chunks -> new Got(chunks, missing));
+                    return incoming.watch(host, arrivals.all()).thenApply(chunks -> new Got(chunks, missing));
                 })
                 .whenComplete((got, failure) -> {
                     asked.remove(id);
@@ -141,7 +147,7 @@ final class ChunkClient {
         long id = nextRequest.getAndIncrement();
         PutChunks request = new PutChunks(self, id, epoch, ChunkMessages.pack(offered), anywhere, verify);
         return budgets.inTurn(host, () -> sendWanted(host, request, read))
-                .thenCompose(talk -> talk.last(ChunksStored.class))
+                .thenCompose(talk -> talk.last(ChunksStored.class, outgoing))
                 .<Void>thenApply(stored -> null)
                 .whenComplete((done, failure) -> asked.remove(id));
     }

@@ -224,8 +224,9 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     private void await(PutChunks request, List<ChunkId> wanted) {
         ActorRef<Command> self = getContext().getSelf();
         IncomingChunks arrivals = node.inbox().expect(request.from(), request.requestId(), wanted);
-        arrivals.all()
-                .orTimeout(node.timeoutMs(), TimeUnit.MILLISECONDS)
+        node.client()
+                .incoming()
+                .watch(request.from(), arrivals.all())
                 .whenComplete((chunks, failure) -> node.inbox().forget(request.from(), request.requestId()))
                 .thenAccept(chunks -> self.tell(new Arrived(request, chunks)))
                 .exceptionally(failure -> fail(request, failure));

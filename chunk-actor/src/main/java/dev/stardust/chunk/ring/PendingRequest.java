@@ -25,15 +25,20 @@ final class PendingRequest {
     }
 
     <R extends Reply> CompletableFuture<R> first(Class<R> type) {
-        return typed(first, type);
+        return typed(first.orTimeout(timeoutMs, TimeUnit.MILLISECONDS), type);
     }
 
     <R extends Reply> CompletableFuture<R> last(Class<R> type) {
-        return typed(last, type);
+        return typed(last.orTimeout(timeoutMs, TimeUnit.MILLISECONDS), type);
+    }
+
+    /** Returns a final response that has to wait for chunks in transit. */
+    <R extends Reply> CompletableFuture<R> last(Class<R> type, TransferTimeouts timeouts) {
+        return typed(timeouts.watch(host, last), type);
     }
 
     private <R extends Reply> CompletableFuture<R> typed(CompletableFuture<Reply> reply, Class<R> type) {
-        return reply.orTimeout(timeoutMs, TimeUnit.MILLISECONDS).thenApply(answer -> {
+        return reply.thenApply(answer -> {
             if (!type.isInstance(answer)) {
                 throw new ChunkTransferException(
                         "host " + host + " sent an unexpected type of response to a chunk request");
