@@ -20,7 +20,7 @@ import java.util.List;
  *
  * <p>Internal: not part of the supported API.
  *
- * @param chunks must have the chunks of all manifests that are passed in
+ * @param chunks provides the manifests that are passed in, and their chunks
  */
 public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
     /**

@@ -85,7 +85,10 @@ public final class MovingDisks {
         }
     }
 
-    /** Fetches the chunks that this host lacks. Call it before the disk is created, which would fetch them too. */
+    /**
+     * Fetches the chunks that this host lacks. A VM's own disk gets those of loading images later. Call it before the
+     * disk is created, which would fetch them too.
+     */
     public void fetch(DiskName disk, DiskChunks wanted, ChunkFetch fetch) throws IOException {
         List<ChunkId> roots = Stream.of(wanted.ground(), wanted.overlay())
                 .filter(Objects::nonNull)
@@ -98,13 +101,18 @@ public final class MovingDisks {
         }
     }
 
-    /** No host may have these chunks yet, and a move must not depend on the image's server. */
-    private Set<ChunkId> chunksOfLoadingImages() throws IOException {
+    /** These chunks may not be on any host yet, and a move must not depend on the image's server. */
+    private Set<ChunkId> chunksOfLoadingImages() {
         Set<ChunkId> ids = new HashSet<>();
         for (String disk : catalog.now().all(Kind.IMAGE_LOADS).keySet()) {
-            Manifest manifest = ManifestStore.read(ChunkId.ofHex(disk), chunks.tier());
-            for (int i = 0; i < manifest.count(); i++) {
-                ids.add(manifest.id(i));
+            try {
+                Manifest manifest = ManifestStore.read(ChunkId.ofHex(disk), chunks.tier());
+                for (int i = 0; i < manifest.count(); i++) {
+                    ids.add(manifest.id(i));
+                }
+            } catch (IOException e) {
+                // The move may not need this image.
+                LOG.info("cannot read the manifest {} of a loading image: {}", disk, Causes.text(e));
             }
         }
         return ids;
