@@ -5,8 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.net.ShapedLink;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
@@ -19,12 +22,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 class SlowLinkTest {
     private static final int PORT_BASE = 7710;
+    private static final int RANDOM_BYTES = 64 << 20;
 
     @Test
     void anImportReachesTheOtherHost(@TempDir Path folder) throws Exception {
-        byte[] data = new byte[40 << 20];
-        new Random(1).nextBytes(data);
-        Path disk = Files.write(folder.resolve("disk.raw"), data);
+        Path disk = writeDisk(folder.resolve("disk.raw"));
         try (Teardown teardown = new Teardown()) {
             ShapedLink link = teardown.add(ShapedLink.create("sdslow", "10.213.17.", new ShapedLink.Shape(10, 0, 0)));
             LocalCluster nodes = teardown.add(new LocalCluster(folder, List.of()));
@@ -37,7 +39,20 @@ class SlowLinkTest {
                     .ok();
 
             long sent = link.sentBytes(link.first());
-            assertTrue(sent > data.length, "only " + sent + " bytes crossed the link");
+            assertTrue(sent > RANDOM_BYTES, "only " + sent + " bytes crossed the link");
         }
+    }
+
+    /** The data compresses to a quarter, so the queue has more batches than the other host accepts at once. */
+    private static Path writeDisk(Path file) throws IOException {
+        Random random = new Random(1);
+        byte[] piece = new byte[1024];
+        try (OutputStream out = Files.newOutputStream(file)) {
+            for (int written = 0; written < RANDOM_BYTES; written += piece.length) {
+                random.nextBytes(piece);
+                out.write(Arrays.copyOf(piece, 4 * piece.length));
+            }
+        }
+        return file;
     }
 }

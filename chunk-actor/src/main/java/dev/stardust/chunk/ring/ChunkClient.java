@@ -83,6 +83,13 @@ final class ChunkClient {
         return incoming;
     }
 
+    /** Sends the chunks that a host has requested. That counts as progress for the writes that queue behind them. */
+    CompletableFuture<Void> respond(String host, long requestId, List<StoredChunk> chunks) {
+        CompletableFuture<Void> sent = outbox.send(host, requestId, chunks);
+        var unused = outgoing.watch(host, sent.copy());
+        return sent;
+    }
+
     /** Delivers a response to its pending request, or drops it if there is none. */
     void onReply(Reply reply) {
         PendingRequest waiting = asked.get(reply.requestId());

@@ -197,7 +197,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
         }
         CompletableFuture<Void> sending = chunks.isEmpty()
                 ? CompletableFuture.completedFuture(null)
-                : node.client().outbox().send(request.from(), request.requestId(), chunks);
+                : node.client().respond(request.from(), request.requestId(), chunks);
         sending.thenRun(() -> reply(request, new ChunksSent(request.requestId(), ChunkMessages.pack(missing))))
                 .exceptionally(failure -> fail(request, failure));
     }

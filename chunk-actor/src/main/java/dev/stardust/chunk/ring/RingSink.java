@@ -20,6 +20,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,6 +44,9 @@ final class RingSink implements ChunkSink {
 
     private final ChunkNode node;
     private final int zstdLevel;
+
+    /** When each host last stored a batch. */
+    private final Map<String, Long> storedAtNs = new ConcurrentHashMap<>();
 
     // Guarded by this.
     private final Map<ChunkId, Item> waiting = new HashMap<>();
@@ -199,11 +204,12 @@ final class RingSink implements ChunkSink {
 
     private void onDone(Batch batch, Throwable problem) {
         if (problem == null) {
+            storedAtNs.put(batch.host(), System.nanoTime());
             release(batch.items());
             return;
         }
         Throwable cause = Causes.of(problem);
-        if (cause instanceof RetryLaterException && WHILE_BUSY.allows(batch.retries())) {
+        if (cause instanceof RetryLaterException && (WHILE_BUSY.allows(batch.retries()) || isStoring(batch.host()))) {
             Batch again = new Batch(batch.host(), batch.items(), batch.attempt(), batch.retries() + 1);
             Background.shared().after("chunk-retry", WHILE_BUSY.delayMs(), () -> node.blocking()
                     .execute(() -> dispatch(again)));
@@ -221,6 +227,12 @@ final class RingSink implements ChunkSink {
         }
         node.suspect(batch.host());
         reroute(batch, cause);
+    }
+
+    /** On a slow link, the other batches of this sink can keep a host busy until the last one is sent. */
+    private boolean isStoring(String host) {
+        Long atNs = storedAtNs.get(host);
+        return atNs != null && System.nanoTime() - atNs < TimeUnit.MILLISECONDS.toNanos(node.timeoutMs());
     }
 
     private synchronized void release(List<Item> items) {
