@@ -282,6 +282,7 @@ class OperationPairsTest {
     /** A boot or a restore breaks the sequence of heartbeats, unless the guest was just where the snapshot resumes. */
     private List<Boolean> wasRewound(int earlierBeats) {
         List<Heartbeat> all = heartbeats();
+        assertTrue(all.size() >= earlierBeats, "the VM has lost its log");
         List<Heartbeat> beats = all.subList(earlierBeats - 1, all.size());
         if (IntStream.range(1, beats.size())
                 .anyMatch(i -> beats.get(i).n() != beats.get(i - 1).n() + 1)) {

@@ -64,7 +64,10 @@ final class VmSteps {
     Step of(VmEntry wanted) {
         String name = wanted.spec().name();
         VmEntry before = picture.vms().get(name);
-        Placement place = picture.placements().get(name);
+        // The VM may have been removed since the request was checked. Only a restore from a backup creates one.
+        boolean mustExist = options.back() && options.freshDisks().contains(name);
+        Placement place =
+                mustExist ? picture.placed(name) : picture.placements().get(name);
         HostEntry.levelsFor(wanted.spec()).forEach(picture::requireLevel);
         if (before == null) {
             requireNewVolumes(wanted);
@@ -376,8 +379,7 @@ final class VmSteps {
         }
         if (picture.goingTo(name).isPresent()) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "VM " + name + " is being migrated: deploy again when the migration has finished");
+                    ErrorCode.CONFLICT, "VM " + name + " is being migrated: try again when the migration has finished");
         }
         HostEntry host = picture.hosts().get(place.host());
         if (host != null && host.speaks() < CHANGES_VMS) {

@@ -458,6 +458,17 @@ final class DeploymentPlanTest {
     }
 
     @Test
+    void onlyARestoreFromABackupRecreatesARemovedVm() {
+        Picture empty = picture(RegistryState.EMPTY, "a");
+        ClusterException refused = assertThrows(
+                ClusterException.class,
+                () -> DeploymentPlan.of(empty, "", List.of(vm("x", 64)), DeployOptions.back("x")));
+        assertTrue(refused.getMessage().startsWith("no VM x"), refused.getMessage());
+        DeployOptions fromBackup = new DeployOptions(false, Set.of(), true);
+        assertEquals(List.of(VmChange.Kind.NEW), kinds(DeploymentPlan.of(empty, "", List.of(vm("x", 64)), fromBackup)));
+    }
+
+    @Test
     void restoreOverwritesOnlyVolumesThatTheVmWritesTo() {
         VolumeMount data = new VolumeMount("data", "/v", false, 64);
         VmEntry writer = vm("w", 64).with(vm("w", 64).spec().withVolumes(List.of(data)));
