@@ -82,20 +82,46 @@ class OperationPairsTest {
     @Timeout(300)
     void fewPairsEndAsTheModelAllows() throws Exception {
         // This seed overlaps two snapshots, restore and pause, wake and migrate, and sleep and kill.
-        run(51829, 4, 4);
+        run(51829, randomPairs(51829, 4), 4);
     }
 
     @Test
     @Tag("soak")
     @Timeout(1500)
     void manyPairsEndAsTheModelAllows() throws Exception {
-        run(Long.getLong("stardust.pairs.seed", System.nanoTime()), Integer.getInteger("stardust.pairs", 150), 20);
+        long seed = Long.getLong("stardust.pairs.seed", System.nanoTime());
+        run(seed, randomPairs(seed, Integer.getInteger("stardust.pairs", 150)), 20);
         assertTrue(deduplicated, "deduplication must have run between the commands");
     }
 
-    private void run(long seed, int pairs, int pairsPerRestart) throws Exception {
+    @Test
+    @Tag("soak")
+    @Timeout(600)
+    void vmThatIsWokenAsItsMigrationBeginsStaysAwake() throws Exception {
+        List<Pair> pairs = new ArrayList<>();
+        for (int offsetMs = 0; offsetMs <= 50; offsetMs += 10) {
+            for (Command waking : List.of(Command.START, Command.WAKE)) {
+                pairs.add(new Pair(pairs.size() + 1, Phase.SLEEPING, Command.MIGRATE, waking, offsetMs, List.of(0, 1)));
+            }
+        }
+        run(1, pairs, Integer.MAX_VALUE);
+    }
+
+    private static List<Pair> randomPairs(long seed, int count) {
         System.out.println("-Dstardust.pairs.seed=" + seed);
         Random random = new Random(seed);
+        return IntStream.rangeClosed(1, count)
+                .mapToObj(number -> new Pair(
+                        number,
+                        INITIAL[random.nextInt(INITIAL.length)],
+                        COMMANDS.get(random.nextInt(COMMANDS.size())),
+                        COMMANDS.get(random.nextInt(COMMANDS.size())),
+                        random.nextInt(MAX_OFFSETS_MS[random.nextInt(MAX_OFFSETS_MS.length)]),
+                        List.of(random.nextInt(2), random.nextInt(2))))
+                .toList();
+    }
+
+    private void run(long seed, List<Pair> pairs, int pairsPerRestart) throws Exception {
         cluster = TestCluster.start(directory, 2, seed);
         user = new Operator(cluster.nodes(), cluster.members().get(0));
         user.out("cluster set dedup-after 1");
@@ -105,17 +131,10 @@ class OperationPairsTest {
         savedUntil = assertGuestRuns();
 
         List<String> violations = new ArrayList<>();
-        for (int number = 1; number <= pairs; number++) {
-            Pair pair = new Pair(
-                    number,
-                    INITIAL[random.nextInt(INITIAL.length)],
-                    COMMANDS.get(random.nextInt(COMMANDS.size())),
-                    COMMANDS.get(random.nextInt(COMMANDS.size())),
-                    random.nextInt(MAX_OFFSETS_MS[random.nextInt(MAX_OFFSETS_MS.length)]),
-                    List.of(random.nextInt(2), random.nextInt(2)));
+        for (Pair pair : pairs) {
             try {
                 enter(pair.from());
-                if (number % pairsPerRestart == 0) {
+                if (pair.number() % pairsPerRestart == 0) {
                     restartNode();
                 }
                 check(pair, violations);

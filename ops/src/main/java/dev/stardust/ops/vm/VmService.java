@@ -111,7 +111,7 @@ public record VmService(Supplier<Member> node) {
             picture.find(Kind.VMS, vm)
                     .ifPresent(entry -> ReadOnlyCopy.requireMountable(
                             picture, entry.spec(), picture.placed(vm).host()));
-            return act(vm, HostActor.Verb.START, null, null);
+            return actAndKeepAwake(picture, vm, HostActor.Verb.START, null);
         });
     }
 
@@ -119,9 +119,18 @@ public record VmService(Supplier<Member> node) {
     public CompletionStage<Named> changeSuspension(String vm, HostActor.Verb verb, String caller) {
         return node.get().catalog().shown().thenCompose(picture -> {
             picture.requireLevel(HostEntry.DENSITY_LEVEL);
-            return (verb == HostActor.Verb.WAKE ? keepAwake(picture, vm) : CompletableFuture.<Void>completedStage(null))
-                    .thenCompose(recorded -> act(vm, verb, null, StopCause.requestedBy(caller)));
+            StopCause cause = StopCause.requestedBy(caller);
+            return verb == HostActor.Verb.WAKE ? actAndKeepAwake(picture, vm, verb, cause) : act(vm, verb, null, cause);
         });
+    }
+
+    /** Checks again afterwards, because a migration that begins in between may still find the VM asleep. */
+    private CompletionStage<Named> actAndKeepAwake(Picture before, String vm, HostActor.Verb verb, StopCause cause) {
+        return keepAwake(before, vm)
+                .thenCompose(recorded -> act(vm, verb, null, cause))
+                .thenCompose(awake -> node.get().catalog().shown())
+                .thenCompose(after -> keepAwake(after, vm))
+                .thenApply(recorded -> new Named(vm));
     }
 
     /** A migration puts a sleeping VM back to sleep, shortly after its end. A VM must also wake without a quorum. */
