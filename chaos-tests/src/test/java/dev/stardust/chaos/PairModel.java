@@ -151,7 +151,8 @@ final class PairModel {
 
     private void advance(State vm, Progress own, Progress other, BiConsumer<State, Progress> then) {
         if (own.result() != null) {
-            if (own.woke() && vm.phase() == Phase.RUNNING) {
+            boolean keptAwake = other.command() == Command.WAKE && other.result() == Result.OK;
+            if (own.woke() && !keptAwake && vm.phase() == Phase.RUNNING) {
                 then.accept(vm.in(Phase.SLEEPING), new Progress(own.command(), own.done(), own.result(), false));
             }
             return;

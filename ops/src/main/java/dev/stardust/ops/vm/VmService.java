@@ -29,9 +29,12 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Lists, inspects, starts, stops and removes VMs, by forwarding each request to the VM's host or to the scheduler. */
 public record VmService(Supplier<Member> node) {
+    private static final Logger LOG = LoggerFactory.getLogger(VmService.class);
     private static final Duration QUICK = Duration.ofSeconds(10);
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(60);
 
@@ -124,7 +127,7 @@ public record VmService(Supplier<Member> node) {
         });
     }
 
-    /** Checks again afterwards, because a migration that begins in between may still find the VM asleep. */
+    /** Records the wake before and after the request, because a migration that begins meanwhile resets the record. */
     private CompletionStage<Named> actAndKeepAwake(Picture before, String vm, HostActor.Verb verb, StopCause cause) {
         return keepAwake(before, vm)
                 .thenCompose(recorded -> act(vm, verb, null, cause))
@@ -140,9 +143,14 @@ public record VmService(Supplier<Member> node) {
             return CompletableFuture.completedStage(null);
         }
         return catalog.confirmed()
-                .thenCompose(quorum -> quorum.isEmpty()
+                .<Void>thenCompose(quorum -> quorum.isEmpty()
                         ? CompletableFuture.completedStage(null)
-                        : catalog.change("waking VM " + vm, now -> ArrivalEntry.recordWake(now, vm)));
+                        : catalog.change("waking VM " + vm, now -> ArrivalEntry.recordWake(now, vm)))
+                .exceptionally(failure -> {
+                    LOG.warn(
+                            "cannot record that VM {} must stay awake after a migration: {}", vm, failure.getMessage());
+                    return null;
+                });
     }
 
     /** Cancels a migration of the VM first. A null {@code patienceS} selects the default grace period. */

@@ -8,7 +8,7 @@ import java.util.List;
  * VM's placement has the same epoch.
  *
  * @param why the reason, as shown to the user
- * @param woken true if a user has woken the VM since the migration began, so that it must not return to sleep; else null
+ * @param woken true if a user has woken or started the VM since the migration began, so that it must not return to sleep; else null
  * @param rebalancedAtMs when automatic rebalancing began the move, in milliseconds since 1970; null for other moves
  * @param from the id of the host that the VM migrated live from, or null
  * @param leftAtMs when that migration began, or null
