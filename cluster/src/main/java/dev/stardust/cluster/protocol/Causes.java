@@ -1,5 +1,8 @@
 package dev.stardust.cluster.protocol;
 
+import java.io.UncheckedIOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -24,6 +27,18 @@ public final class Causes {
         if (cause instanceof TimeoutException && cause.getMessage() == null) {
             return "timed out waiting for a response";
         }
-        return cause.getMessage() == null ? cause.toString() : cause.getMessage();
+        return cause.getMessage() == null ? cause.toString() : cause.getMessage() + missingReason(cause);
+    }
+
+    /** The JDK's message for these two file errors is only the path. */
+    private static String missingReason(Throwable failure) {
+        Throwable inner = failure instanceof UncheckedIOException ? failure.getCause() : failure;
+        if (!failure.getMessage().endsWith(String.valueOf(inner.getMessage()))) {
+            return "";
+        }
+        if (inner instanceof NoSuchFileException e && e.getReason() == null) {
+            return ": no such file or directory";
+        }
+        return inner instanceof AccessDeniedException e && e.getReason() == null ? ": permission denied" : "";
     }
 }

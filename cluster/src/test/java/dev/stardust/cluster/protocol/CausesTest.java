@@ -4,6 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -28,6 +31,16 @@ class CausesTest {
     void aWrapperWithoutACauseIsTheCause() {
         CompletionException empty = new CompletionException("empty", null);
         assertSame(empty, Causes.of(empty));
+    }
+
+    @Test
+    void fileErrorNamesItsReasonOnce() {
+        IOException missing = new NoSuchFileException("/a");
+        assertEquals("/a: no such file or directory", Causes.text(missing));
+        assertEquals("/a: no such file or directory", Causes.text(new UncheckedIOException("/a", missing)));
+        assertEquals("/a is missing", Causes.text(new UncheckedIOException("/a is missing", missing)));
+        assertEquals("/a: no such image", Causes.text(new NoSuchFileException("/a", null, "no such image")));
+        assertEquals("/a: permission denied", Causes.text(new AccessDeniedException("/a")));
     }
 
     @Test

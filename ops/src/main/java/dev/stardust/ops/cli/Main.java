@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -172,7 +173,7 @@ public final class Main {
             code = report(e.getCause(), prefix, err);
         } else if (failure instanceof IOException e) {
             boolean full = String.valueOf(e.getMessage()).contains("No space left on device");
-            err.println("stardust: " + prefix + e.getMessage() + (full ? ": free some space there and try again" : ""));
+            err.println("stardust: " + prefix + Causes.text(e) + (full ? ": free some space there and try again" : ""));
             code = exitCodeOf(e);
         } else {
             err.print(prefix);
