@@ -78,7 +78,7 @@ record SnapshotOperations(VmContext vm) {
             return CompletableFuture.completedStage(Saved.failed(used));
         }
         return machine == null
-                ? saver().saveDisks(record, how)
+                ? unlessRemoved(saver().saveDisks(record, how))
                 : saver().save(
                                 record,
                                 machine,
@@ -87,6 +87,15 @@ record SnapshotOperations(VmContext vm) {
                                         record.spec(),
                                         vm.services.guests().agents()),
                                 how);
+    }
+
+    /** A stopped VM's disks are read in place, and a layer that was deleted meanwhile would count as unchanged. */
+    private CompletionStage<Saved> unlessRemoved(CompletionStage<Saved> saving) {
+        return saving.handleAsync((saved, failure) -> vm.state() == VmState.GONE, vm::later)
+                .thenCompose(gone -> gone
+                        ? CompletableFuture.completedStage(Saved.failed(OperationKind.SNAPSHOT.cannot(vm.name)
+                                + "it was removed or moved while its disks were read: see 'stardust ps -a'"))
+                        : saving);
     }
 
     private CompletionStage<Saved> impossible() {

@@ -402,10 +402,14 @@ class VmActorTest {
         assertEquals(
                 "storing a snapshot",
                 awaitView(parent, view -> view.in(VmState.STARTING)).operation());
+
+        BaseSaver.Saved result = new BaseSaver.Saved(null, SPEC, 1, 0, "");
+        saver.saved.complete(result);
+        client.expectMessage(result);
     }
 
     @Test
-    void snapshotOutlastsItsVmAndHoldsBackTheNextOfThatName() throws InterruptedException {
+    void removalFailsTheSnapshotOfAStoppedVmWhichHoldsBackTheNextOfThatName() throws InterruptedException {
         SlowHost host = new SlowHost();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         TestProbe<BaseSaver.Saved> client = kit.createTestProbe(BaseSaver.Saved.class);
@@ -417,9 +421,10 @@ class VmActorTest {
         parent = kit.createTestProbe(HostActor.Command.class);
         parent.expectTerminated(first, Duration.ofSeconds(LIMIT_S));
 
-        BaseSaver.Saved result = new BaseSaver.Saved(null, SPEC, 1, 0, "");
-        saver.saved.complete(result);
-        client.expectMessage(result);
+        saver.saved.complete(new BaseSaver.Saved(null, SPEC, 1, 0, ""));
+        assertEquals(
+                "cannot take a snapshot of VM vm: it was removed or moved while its disks were read: see 'stardust ps -a'",
+                client.receiveMessage().error());
 
         stopped(host, parent).tell(lifecycle(it -> it.runAs(new SpecRequest(SPEC, true, false), reply -> {})));
         assertNothing(host.unmade);
