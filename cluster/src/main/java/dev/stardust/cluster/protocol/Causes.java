@@ -1,6 +1,5 @@
 package dev.stardust.cluster.protocol;
 
-import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.util.concurrent.CompletionException;
@@ -32,13 +31,9 @@ public final class Causes {
 
     /** The JDK's message for these two file errors is only the path. */
     private static String missingReason(Throwable failure) {
-        Throwable inner = failure instanceof UncheckedIOException ? failure.getCause() : failure;
-        if (!failure.getMessage().endsWith(String.valueOf(inner.getMessage()))) {
-            return "";
-        }
-        if (inner instanceof NoSuchFileException e && e.getReason() == null) {
+        if (failure instanceof NoSuchFileException e && e.getReason() == null) {
             return ": no such file or directory";
         }
-        return inner instanceof AccessDeniedException e && e.getReason() == null ? ": permission denied" : "";
+        return failure instanceof AccessDeniedException e && e.getReason() == null ? ": permission denied" : "";
     }
 }

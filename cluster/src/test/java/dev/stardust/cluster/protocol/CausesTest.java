@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.util.concurrent.CompletionException;
@@ -35,10 +34,7 @@ class CausesTest {
 
     @Test
     void fileErrorNamesItsReasonOnce() {
-        IOException missing = new NoSuchFileException("/a");
-        assertEquals("/a: no such file or directory", Causes.text(missing));
-        assertEquals("/a: no such file or directory", Causes.text(new UncheckedIOException("/a", missing)));
-        assertEquals("/a is missing", Causes.text(new UncheckedIOException("/a is missing", missing)));
+        assertEquals("/a: no such file or directory", Causes.text(new NoSuchFileException("/a")));
         assertEquals("/a: no such image", Causes.text(new NoSuchFileException("/a", null, "no such image")));
         assertEquals("/a: permission denied", Causes.text(new AccessDeniedException("/a")));
     }

@@ -195,7 +195,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                     try {
                         return work.get();
                     } catch (IOException e) {
-                        throw new UncheckedIOException(e.getMessage(), e);
+                        throw new UncheckedIOException(Causes.text(e), e);
                     }
                 },
                 blocking);

@@ -217,7 +217,7 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         try {
             step.run();
         } catch (IOException e) {
-            throw new UncheckedIOException(e.getMessage(), e);
+            throw new UncheckedIOException(Causes.text(e), e);
         }
     }
 

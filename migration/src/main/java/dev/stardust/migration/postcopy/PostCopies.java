@@ -1,5 +1,6 @@
 package dev.stardust.migration.postcopy;
 
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MigrationRecord;
@@ -46,7 +47,7 @@ public final class PostCopies implements AutoCloseable {
             try {
                 return host.vms().isIncomplete(attempt.vm()) ? PostCopy.start(host, attempt) : null;
             } catch (IOException e) {
-                throw new UncheckedIOException(e.getMessage(), e);
+                throw new UncheckedIOException(Causes.text(e), e);
             }
         }));
     }

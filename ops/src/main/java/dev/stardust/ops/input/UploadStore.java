@@ -4,6 +4,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.cli.Units;
@@ -251,7 +252,7 @@ public final class UploadStore {
         try {
             return call.run();
         } catch (IOException e) {
-            throw new UncheckedIOException(e.getMessage(), e);
+            throw new UncheckedIOException(Causes.text(e), e);
         }
     }
 }

@@ -156,7 +156,7 @@ public final class HostCollection implements AutoCloseable {
                 freedLayerBytes = LayerFiles.removeUnused(data);
                 return marking.free();
             } catch (IOException e) {
-                throw new UncheckedIOException(e.getMessage(), e);
+                throw new UncheckedIOException(Causes.text(e), e);
             }
         }
     }

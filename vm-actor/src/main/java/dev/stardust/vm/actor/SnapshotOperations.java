@@ -93,8 +93,10 @@ record SnapshotOperations(VmContext vm) {
     private CompletionStage<Saved> unlessRemoved(CompletionStage<Saved> saving) {
         return saving.handleAsync((saved, failure) -> vm.state() == VmState.GONE, vm::later)
                 .thenCompose(gone -> gone
-                        ? CompletableFuture.completedStage(Saved.failed(OperationKind.SNAPSHOT.cannot(vm.name)
-                                + "it was removed or moved while its disks were read: see 'stardust ps -a'"))
+                        ? CompletableFuture.completedStage(
+                                Saved.failed(
+                                        OperationKind.SNAPSHOT.cannot(vm.name)
+                                                + "the VM was removed or migrated before its disks were stored. If it still exists, try again"))
                         : saving);
     }
 

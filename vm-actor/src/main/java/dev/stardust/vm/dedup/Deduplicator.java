@@ -144,7 +144,7 @@ public final class Deduplicator implements AutoCloseable {
         try {
             return Candidate.among(vms.all());
         } catch (IOException e) {
-            throw new UncheckedIOException(e.getMessage(), e);
+            throw new UncheckedIOException(Causes.text(e), e);
         }
     }
 

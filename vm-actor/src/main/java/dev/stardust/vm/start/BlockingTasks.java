@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +32,7 @@ public record BlockingTasks(Executor executor) {
                     try {
                         return work.get();
                     } catch (IOException e) {
-                        throw new UncheckedIOException(e.getMessage(), e);
+                        throw new UncheckedIOException(Causes.text(e), e);
                     }
                 },
                 executor);

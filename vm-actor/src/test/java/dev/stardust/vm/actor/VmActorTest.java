@@ -409,7 +409,7 @@ class VmActorTest {
     }
 
     @Test
-    void removalFailsTheSnapshotOfAStoppedVmWhichHoldsBackTheNextOfThatName() throws InterruptedException {
+    void removalFailsAStoppedVmsSnapshotAndANewVmOfThatNameWaits() throws InterruptedException {
         SlowHost host = new SlowHost();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         TestProbe<BaseSaver.Saved> client = kit.createTestProbe(BaseSaver.Saved.class);
@@ -423,7 +423,7 @@ class VmActorTest {
 
         saver.saved.complete(new BaseSaver.Saved(null, SPEC, 1, 0, ""));
         assertEquals(
-                "cannot take a snapshot of VM vm: it was removed or moved while its disks were read: see 'stardust ps -a'",
+                "cannot take a snapshot of VM vm: the VM was removed or migrated before its disks were stored. If it still exists, try again",
                 client.receiveMessage().error());
 
         stopped(host, parent).tell(lifecycle(it -> it.runAs(new SpecRequest(SPEC, true, false), reply -> {})));
