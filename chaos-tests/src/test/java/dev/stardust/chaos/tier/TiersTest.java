@@ -134,10 +134,12 @@ class TiersTest {
         nodes.form(Operator.LIMIT_MS);
         readWithTestGuest("a", importRandom("data", MIB));
         awaitAtLeast("l3", "usedBytes", MIB);
-        awaitAtLeast("l2", "usedBytes", MIB); // The boot set has been recorded.
+        // The usage of L2 would still count the copy that has just moved to L3.
+        await("the disk has left L2", () -> l2Bytes("a") < MIB);
+        await("the boot set is recorded and back in L2", () -> l2Bytes("a") == MIB);
         importRandom("other", 2 * MIB);
         awaitAtLeast("l3", "usedBytes", 2 * MIB);
-        assertEquals(MIB, operator.get("/vms/a/storage").path("l2Bytes").asLong());
+        assertEquals(MIB, l2Bytes("a"));
         startTestGuest("idle", "disk_read=0");
         assertEquals(MIB, operator.get("/vms/idle/storage").path("l1Bytes").asLong());
     }
@@ -214,6 +216,10 @@ class TiersTest {
         } finally {
             External.run(60, List.of("umount", "--lazy", device.toString()));
         }
+    }
+
+    private long l2Bytes(String vm) {
+        return operator.get("/vms/" + vm + "/storage").path("l2Bytes").asLong();
     }
 
     private long writableBytes(String vm) {
