@@ -1,5 +1,6 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.member.Member;
@@ -148,7 +149,7 @@ public record VmService(Supplier<Member> node) {
                         : catalog.change("waking VM " + vm, now -> ArrivalEntry.recordWake(now, vm)))
                 .exceptionally(failure -> {
                     LOG.warn(
-                            "cannot record that VM {} must stay awake after a migration: {}", vm, failure.getMessage());
+                            "cannot record that VM {} must stay awake after a migration: {}", vm, Causes.text(failure));
                     return null;
                 });
     }
