@@ -85,7 +85,7 @@ final class ChunkClient {
 
     /** Sends the chunks that a host has requested. That counts as progress for the writes that queue behind them. */
     CompletableFuture<Void> respond(String host, long requestId, List<StoredChunk> chunks) {
-        CompletableFuture<Void> sent = outbox.send(host, requestId, chunks);
+        CompletableFuture<Void> sent = outbox.reply(host, requestId, chunks);
         var unused = outgoing.watch(host, sent.copy());
         return sent;
     }

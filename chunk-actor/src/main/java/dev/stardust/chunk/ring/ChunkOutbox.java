@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -67,10 +68,17 @@ final class ChunkOutbox implements AutoCloseable {
         }
     }
 
-    /** Returns the number of requests queued for a host. */
-    int queued(String peer) {
+    /** Like {@link #send}, for chunks that the host has requested. */
+    CompletableFuture<Void> reply(String peer, long requestId, List<StoredChunk> chunks) {
+        AtomicInteger replies = routes.computeIfAbsent(peer, Route::new).replies;
+        replies.incrementAndGet();
+        return send(peer, requestId, chunks).whenComplete((sent, failure) -> replies.decrementAndGet());
+    }
+
+    /** Returns the number of unsent replies to a host. Writes do not count, or they would starve that host's reads. */
+    int pendingReplies(String peer) {
         Route route = routes.get(peer);
-        return route == null ? 0 : route.lane.queued();
+        return route == null ? 0 : route.replies.get();
     }
 
     @Override
@@ -86,6 +94,7 @@ final class ChunkOutbox implements AutoCloseable {
     private final class Route {
         private final String peer;
         private final Lane lane;
+        private final AtomicInteger replies = new AtomicInteger();
         private final ChunkFrame frame = new ChunkFrame();
         private StreamSender sender;
         private boolean used;

@@ -175,7 +175,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     }
 
     private Behavior<Command> read(GetChunks request) {
-        if (node.client().outbox().queued(request.from()) >= ChunkNode.MAX_REPLIES) {
+        if (node.client().outbox().pendingReplies(request.from()) >= ChunkNode.MAX_REPLIES) {
             reply(request, new RequestFailed(request.requestId(), "too many chunks are queued for sending", true));
             return this;
         }

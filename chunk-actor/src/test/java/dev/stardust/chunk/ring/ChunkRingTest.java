@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkStore;
@@ -21,6 +22,7 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -293,6 +295,45 @@ class ChunkRingTest {
         c.losesNextMessageTo.add("host-a");
         assertArrayEquals(raw, c.node.tier().fetch(id));
         assertEquals(Set.of(), c.losesNextMessageTo);
+    }
+
+    @Test
+    void aReadQueuesBehindWritesToTheSameHost() throws Exception {
+        start(PATIENT_MS);
+        setRing(RING);
+        byte[] raw = chunkOwnedBy("host-a", "host-b");
+        ChunkId id = Blake3.hash(raw);
+        importInto(a, Map.of(id, raw));
+        ChunkOutbox outbox = a.node.client().outbox();
+        CompletableFuture<Void> linkIsFree = new CompletableFuture<>();
+        for (int i = 0; i < ChunkNode.MAX_REQUESTS; i++) {
+            var unused = outbox.send("host-c", i, emptyBatchAfter(linkIsFree));
+        }
+
+        CompletableFuture<ChunkClient.Got> read = c.node.client().get("host-a", 1, List.of(id), false);
+        while (!read.isDone() && outbox.pendingReplies("host-c") == 0) {
+            Thread.sleep(5);
+        }
+        linkIsFree.complete(null);
+
+        assertEquals(id, read.join().chunks().get(0).id());
+        assertEquals(0, outbox.pendingReplies("host-c"));
+    }
+
+    /** Returns a batch that blocks its sender, as a slow link does. */
+    private static List<StoredChunk> emptyBatchAfter(CompletableFuture<Void> released) {
+        return new AbstractList<>() {
+            @Override
+            public int size() {
+                released.join();
+                return 0;
+            }
+
+            @Override
+            public StoredChunk get(int index) {
+                throw new IndexOutOfBoundsException(index);
+            }
+        };
     }
 
     @Test

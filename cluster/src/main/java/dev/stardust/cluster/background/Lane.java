@@ -109,7 +109,7 @@ public final class Lane extends AbstractExecutorService {
     }
 
     /** Returns the number of tasks that are due and have not started. */
-    public synchronized int queued() {
+    synchronized int queued() {
         return queue.size();
     }
 
