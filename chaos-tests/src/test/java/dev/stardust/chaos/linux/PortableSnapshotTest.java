@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -121,6 +122,33 @@ class PortableSnapshotTest {
         pair.cli().run("run", "--name", "other", "--from", "moved-2").ok();
         pair.awaitReady("other");
         assertEquals("new\n", pair.shell("other", "cat /root/new"));
+    }
+
+    @Test
+    @Tag("soak")
+    void stoppedVmsSnapshotOutlastsAResizeAndARemoval() throws Exception {
+        runCounting("grown");
+        String sum = pair.shell(
+                "grown", "dd if=/dev/urandom bs=1M count=64 2>/dev/null | base64 >/root/data; sync; md5sum /root/data");
+        pair.cli().run("stop", "grown").ok();
+        pair.cli().run("update", "grown", "--disk-size", "1GiB").ok();
+
+        // The highest compression level keeps the snapshot busy during the next two commands.
+        FutureTask<Cli.Answer> snapshot =
+                new FutureTask<>(() -> pair.cli().runLong("snapshot", "create", "grown", "--level", "19"));
+        new Thread(snapshot).start();
+        LocalCluster.await(
+                "the snapshot is being stored",
+                60_000,
+                () -> snapshot.isDone()
+                        || pair.vm("grown").path("operation").asText().equals("storing a snapshot"));
+        pair.cli().run("start", "grown").ok();
+        pair.remove("grown");
+
+        assertEquals("grown-1\n", snapshot.get().ok().out());
+        pair.cli().run("run", "--name", "copy", "--from", "grown-1").ok();
+        pair.awaitReady("copy");
+        assertEquals(sum, pair.shell("copy", "md5sum /root/data"));
     }
 
     @Test

@@ -91,7 +91,7 @@ public interface BaseSaver {
         return goesOn(vm);
     }
 
-    /** Snapshots the disks of a stopped VM. The VM may be started after {@link #goesOn}. */
+    /** Snapshots the disks of a stopped VM. The VM may be started or removed after {@link #goesOn}. */
     CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how);
 
     /**

@@ -89,14 +89,13 @@ record SnapshotOperations(VmContext vm) {
                                 how);
     }
 
-    /** A stopped VM's disks are read in place, and a layer that was deleted meanwhile would count as unchanged. */
+    /** A stopped VM's disk that is deleted before it is frozen would count as unchanged. */
     private CompletionStage<Saved> unlessRemoved(CompletionStage<Saved> saving) {
-        return saving.handleAsync((saved, failure) -> vm.state() == VmState.GONE, vm::later)
+        return saver().goesOn(vm.name)
+                .thenApplyAsync(captured -> vm.state() == VmState.GONE, vm::later)
                 .thenCompose(gone -> gone
-                        ? CompletableFuture.completedStage(
-                                Saved.failed(
-                                        OperationKind.SNAPSHOT.cannot(vm.name)
-                                                + "the VM was removed or migrated before its disks were stored. If it still exists, try again"))
+                        ? CompletableFuture.completedStage(Saved.failed(OperationKind.SNAPSHOT.cannot(vm.name)
+                                + "the VM was removed before its disks were captured"))
                         : saving);
     }
 

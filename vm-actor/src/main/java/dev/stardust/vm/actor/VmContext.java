@@ -163,7 +163,7 @@ final class VmContext implements VmTransitions.Owner {
         new LifecycleOperations(this).reboot();
     }
 
-    /** Storing a snapshot can take hours, so the removal does not wait for it. That of a running VM has its own links to the files. */
+    /** Storing a snapshot can take hours, so the removal does not wait for it. It has its own links to the files. */
     @Override
     public CompletionStage<Void> endOperations() {
         queue.refuseAll(

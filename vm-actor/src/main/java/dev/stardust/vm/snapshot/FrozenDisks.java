@@ -66,11 +66,20 @@ final class FrozenDisks {
         });
     }
 
-    /**
-     * Freezes the disk of a stopped VM, which may then start again. Returns the new layer, or 0 if the disk is
-     * unchanged.
-     */
-    int freeze(ResolvedSpec vm, int disk) throws IOException {
+    /** Freezes the disks and volumes of a stopped VM. Returns the new layer of each, or 0 if it is unchanged. */
+    int[] freeze(ResolvedSpec vm) throws IOException {
+        int own = vm.disks().size();
+        int[] layers = new int[own + vm.extras().volumes().size()];
+        for (int i = 0; i < layers.length; i++) {
+            boolean readOnly = i < own
+                    ? vm.disks().get(i).readOnly()
+                    : vm.extras().volumes().get(i - own).readOnly();
+            layers[i] = readOnly ? 0 : freeze(vm, i);
+        }
+        return layers;
+    }
+
+    private int freeze(ResolvedSpec vm, int disk) throws IOException {
         DiskLayers layers = disks.layers(vm, disk, 0);
         if (!Files.exists(layers.delta())) {
             return 0;
@@ -84,8 +93,17 @@ final class FrozenDisks {
         });
     }
 
-    /** Hard-links the files below a layer into another directory. */
-    void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
+    /** Creates a directory with hard links to the frozen files of each disk. */
+    void link(ResolvedSpec vm, int[] layers, Path folder) throws IOException {
+        Files.createDirectories(folder);
+        for (int i = 0; i < layers.length; i++) {
+            if (layers[i] > 0) {
+                link(vm, i, layers[i], folder);
+            }
+        }
+    }
+
+    private void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
         DiskLayers frozen = disks.layers(vm, disk, layer).below(layer);
         Optional<OverlayFiles> overlay = OverlayFiles.active(frozen);
         if (overlay.isPresent()) {
@@ -119,6 +137,15 @@ final class FrozenDisks {
                 .thenCompose(made -> machine.request(DiskOps.REBASE, new DiskOps.Layer(disk, layers[disk]), TIMEOUT)));
     }
 
+    /** Like {@link #rebase}, for one disk that was frozen without a machine. Blocks. */
+    void rebaseStopped(ResolvedSpec vm, int disk, int layer, ChunkId root) {
+        try {
+            disks.rebaseLayer(vm, disk, layer, root);
+        } catch (IOException e) {
+            reportUnmerged(vm.name(), disk, e);
+        }
+    }
+
     /** Undoes the freeze after a failed snapshot. */
     static CompletionStage<?> thaw(String vm, RemoteMachine machine, int[] layers) {
         return each(vm, layers, disk -> machine.request(DiskOps.THAW, new DiskOps.Layer(disk, layers[disk]), TIMEOUT));
@@ -135,18 +162,24 @@ final class FrozenDisks {
             int disk = i;
             if (layers[disk] > 0) {
                 done = done.thenCompose(before -> step.of(disk)).handle((all, failure) -> {
-                    if (failure != null && !isGone(Causes.of(failure))) {
-                        LOG.warn(
-                                "cannot merge the snapshot layer of disk {} of VM {}; the disk works but uses more space: {}",
-                                disk,
-                                vm,
-                                Causes.text(failure));
+                    if (failure != null) {
+                        reportUnmerged(vm, disk, failure);
                     }
                     return null;
                 });
             }
         }
         return done;
+    }
+
+    private static void reportUnmerged(String vm, int disk, Throwable failure) {
+        if (!isGone(Causes.of(failure))) {
+            LOG.warn(
+                    "cannot merge the snapshot layer of disk {} of VM {}; the disk works but uses more space: {}",
+                    disk,
+                    vm,
+                    Causes.text(failure));
+        }
     }
 
     /** Returns whether the VM was removed in the meantime, which is common for VMs that run one short command. */

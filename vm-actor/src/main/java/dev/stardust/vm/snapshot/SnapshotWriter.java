@@ -36,14 +36,12 @@ final class SnapshotWriter {
 
     private final ChunkNode chunks;
     private final SnapshotHost host;
-    private final HostDisks disks;
     private final FrozenDisks frozen;
     private final LayerSealer sealer;
 
-    SnapshotWriter(ChunkNode chunks, SnapshotHost host, HostDisks disks, FrozenDisks frozen) {
+    SnapshotWriter(ChunkNode chunks, SnapshotHost host, FrozenDisks frozen) {
         this.chunks = chunks;
         this.host = host;
-        this.disks = disks;
         this.frozen = frozen;
         this.sealer = new LayerSealer(chunks);
     }
@@ -51,28 +49,25 @@ final class SnapshotWriter {
     /**
      * Stores the disks of a stopped VM. All are frozen before the first is read, because the VM may be started as soon as
      * {@code captured} has run.
+     *
+     * @param links a new directory for links to the frozen layers, which outlive a removal or a resize of the disks
      */
-    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Runnable captured) throws IOException {
+    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Path links, Runnable captured) throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(options.level()));
-        List<Integer> layers = new ArrayList<>();
-        for (ResolvedSpec.Disk disk : vm.disks()) {
-            layers.add(disk.readOnly() ? 0 : frozen.freeze(vm, layers.size()));
-        }
-        for (VolumeMount volume : vm.extras().volumes()) {
-            layers.add(volume.readOnly() ? 0 : frozen.freeze(vm, layers.size()));
-        }
+        int[] layers = frozen.freeze(vm);
+        frozen.link(vm, layers, links);
         StoredSave regions = vm.extras().persistentMemory() == null
                 ? null
                 : host.persistentMemories().orElseThrow().storeStopped(vm, sink);
         captured.run();
         List<ResolvedSpec.Disk> saved = new ArrayList<>();
         for (ResolvedSpec.Disk disk : vm.disks()) {
-            String now = sealAndRebase(vm, saved.size(), layers, sink);
+            String now = sealAndRebase(vm, saved.size(), layers, links, sink);
             saved.add(disk.savedAs(now == null ? disk.manifest() : now));
         }
         List<VolumeMount> volumes = new ArrayList<>();
         for (VolumeMount volume : vm.extras().volumes()) {
-            String now = sealAndRebase(vm, saved.size() + volumes.size(), layers, sink);
+            String now = sealAndRebase(vm, saved.size() + volumes.size(), layers, links, sink);
             volumes.add(now == null ? volume : volume.now(now));
         }
         return new Snapshot(
@@ -83,14 +78,15 @@ final class SnapshotWriter {
      * Stores a frozen disk as chunks and rebases the disk onto them. Returns the manifest, or null if the disk is
      * unchanged.
      */
-    private String sealAndRebase(ResolvedSpec vm, int disk, List<Integer> layers, ChunkSink sink) throws IOException {
-        int layer = layers.get(disk);
+    private String sealAndRebase(ResolvedSpec vm, int disk, int[] layers, Path links, ChunkSink sink)
+            throws IOException {
+        int layer = layers[disk];
         if (layer == 0) {
             return null;
         }
-        ChunkId now = sealer.seal(disks.layers(vm, disk, layer).below(layer), sink);
+        ChunkId now = sealer.seal(HostDisks.layers(links, disk), sink);
         sink.sync();
-        disks.rebaseLayer(vm, disk, layer, now);
+        frozen.rebaseStopped(vm, disk, layer, now);
         return now.hex();
     }
 

@@ -91,7 +91,7 @@ public final class Snapshotter {
         this.disks = new FrozenDisks(hostDisks, chunks, blocking);
         this.hostDisks = hostDisks;
         this.trigger = new SnapshotTrigger(host, blocking);
-        this.writer = new SnapshotWriter(chunks, host, hostDisks, disks);
+        this.writer = new SnapshotWriter(chunks, host, disks);
     }
 
     /** Snapshots a running VM, or the disks of a paused one. */
@@ -258,13 +258,23 @@ public final class Snapshotter {
                 .thenCompose(stage -> stage);
     }
 
-    /** Snapshots the disks of a stopped or sleeping VM. The VM may be started once they are {@link #captured}. */
+    /** Snapshots the disks of a stopped or sleeping VM. The VM may be started or removed once they are {@link #captured}. */
     public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, Keeping options) {
         Run run = begin(vm);
+        Path links = DataLayout.onDisk(data, newTemporaryPath());
         return run.held
-                .thenCompose(held -> new BlockingTasks(blocking)
-                        .get(() -> writer.writeStopped(vm, options, () -> run.captured.complete(null))))
+                .thenCompose(held -> new BlockingTasks(blocking).get(() -> {
+                    try {
+                        return writer.writeStopped(vm, options, links, () -> run.captured.complete(null));
+                    } finally {
+                        delete(links);
+                    }
+                }))
                 .whenComplete((done, failure) -> run.finish());
+    }
+
+    private Path newTemporaryPath() {
+        return DataLayout.temporary(data).resolve("kept-" + UUID.randomUUID());
     }
 
     /**
@@ -272,16 +282,13 @@ public final class Snapshotter {
      * removal.
      */
     private CompletionStage<Export> moveOutOfVm(ResolvedSpec vm, RemoteMachine machine, Export export) {
-        Path safe = DataLayout.temporary(data).resolve("kept-" + UUID.randomUUID());
+        Path safe = newTemporaryPath();
         Path links = DataLayout.onDisk(data, safe);
         try {
             Files.createDirectories(safe.getParent());
             Files.move(export.folder(), safe);
-            Files.createDirectories(links);
-            for (int i = 0; export.layers() != null && i < export.layers().length; i++) {
-                if (export.layers()[i] > 0) {
-                    disks.link(vm, i, export.layers()[i], links);
-                }
+            if (export.layers() != null) {
+                disks.link(vm, export.layers(), links);
             }
             NativeFile save = vm.extras().persistentMemory() == null
                     ? null

@@ -29,6 +29,7 @@ import dev.stardust.vm.worker.DiskFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -386,7 +387,10 @@ public final class HostDisks {
                 ? layers(directories.of(vm.name()), disk)
                 : volumes.layers(vm.extras().volumes().get(disk - own).name());
         if (layers.top() < layer) {
-            throw new IOException("VM " + vm.name() + " was removed or recreated during the snapshot");
+            throw new NoSuchFileException(
+                    layers.delta(layer).toString(),
+                    null,
+                    "the disk of VM " + vm.name() + " was removed, replaced or resized during the snapshot");
         }
         return layers;
     }

@@ -409,22 +409,39 @@ class VmActorTest {
     }
 
     @Test
-    void removalFailsAStoppedVmsSnapshotAndANewVmOfThatNameWaits() throws InterruptedException {
+    void removalFailsASnapshotThatHasNotFrozenTheDisks() throws InterruptedException {
+        SlowHost host = new SlowHost();
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        TestProbe<BaseSaver.Saved> client = kit.createTestProbe(BaseSaver.Saved.class);
+        ActorRef<VmCommand> vm = stopped(host, parent);
+        vm.tell(snapshot(client));
+        vm.tell(lifecycle(it -> it.remove(StopCause.UNNAMED, reply -> {})));
+        take(host.deletes).complete(null);
+
+        saver.captured.complete(null);
+        saver.saved.complete(new BaseSaver.Saved(null, SPEC, 1, 0, ""));
+        assertEquals(
+                "cannot take a snapshot of VM vm: the VM was removed before its disks were captured",
+                client.receiveMessage().error());
+    }
+
+    @Test
+    void snapshotOutlastsItsVmAndANewVmOfThatNameWaits() throws InterruptedException {
         SlowHost host = new SlowHost();
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         TestProbe<BaseSaver.Saved> client = kit.createTestProbe(BaseSaver.Saved.class);
         ActorRef<VmCommand> first = stopped(host, parent);
         first.tell(snapshot(client));
         saver.captured.complete(null);
+        awaitView(parent, view -> "storing a snapshot".equals(view.operation()));
         first.tell(lifecycle(it -> it.remove(StopCause.UNNAMED, reply -> {})));
         take(host.deletes).complete(null);
         parent = kit.createTestProbe(HostActor.Command.class);
         parent.expectTerminated(first, Duration.ofSeconds(LIMIT_S));
 
-        saver.saved.complete(new BaseSaver.Saved(null, SPEC, 1, 0, ""));
-        assertEquals(
-                "cannot take a snapshot of VM vm: the VM was removed or migrated before its disks were stored. If it still exists, try again",
-                client.receiveMessage().error());
+        BaseSaver.Saved result = new BaseSaver.Saved(null, SPEC, 1, 0, "");
+        saver.saved.complete(result);
+        client.expectMessage(result);
 
         stopped(host, parent).tell(lifecycle(it -> it.runAs(new SpecRequest(SPEC, true, false), reply -> {})));
         assertNothing(host.unmade);
