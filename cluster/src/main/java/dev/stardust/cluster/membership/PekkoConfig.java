@@ -40,6 +40,9 @@ public final class PekkoConfig {
                 advanced.maximum-large-frame-size = 2 MiB
                 # Drop quarantined associations soon. A restarted node has a new actor system.
                 advanced.stop-quarantined-after-idle = 60s
+                # If a message arrives before its actor has started, Artery's table maps that path to dead letters,
+                # and drops all later messages from that sender to the actor.
+                advanced.compression.actor-refs.max = off
               }
 
               cluster {
