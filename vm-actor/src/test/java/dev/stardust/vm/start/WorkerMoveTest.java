@@ -76,13 +76,17 @@ class WorkerMoveTest {
     private CreateMachine withVolume;
 
     private void startNode() {
-        WorkerSettings settings = WorkerSettings.of(
+        WorkerSettings settings = new WorkerSettings(
                 data.resolve("workers"),
                 "node",
                 "cluster",
                 System.getProperty("java.class.path"),
                 FaultyWorkerMain.class.getName(),
-                List.of());
+                List.of(),
+                WorkerSettings.DEFAULT_MAX_MACHINES,
+                LIMIT, // In a lab machine, a worker can take longer to start than the default allows.
+                LIMIT,
+                true);
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {
