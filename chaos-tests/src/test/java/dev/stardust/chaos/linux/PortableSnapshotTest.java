@@ -131,7 +131,7 @@ class PortableSnapshotTest {
         String sum = pair.shell(
                 "grown", "dd if=/dev/urandom bs=1M count=64 2>/dev/null | base64 >/root/data; sync; md5sum /root/data");
         pair.cli().run("stop", "grown").ok();
-        pair.cli().run("update", "grown", "--disk-size", "1GiB").ok();
+        pair.cli().run("update", "grown", "--disk-size", "11GiB").ok();
 
         // The highest compression level keeps the snapshot busy during the next two commands.
         FutureTask<Cli.Answer> snapshot =
