@@ -1,9 +1,11 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.actor.BaseSaver.Saved;
 import dev.stardust.vm.actor.SleepOperations.Need;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -67,16 +69,25 @@ record SnapshotOperations(VmContext vm) {
         if (machine == null && how.withoutVolumes() != null) {
             record = record.withSpec(record.spec().withVolumes(List.of()));
         }
-        String used = vm.services
-                .volumes()
-                .conflict(
-                        vm.name,
-                        record.spec().extras().volumes().stream()
-                                .filter(volume -> !volume.readOnly())
-                                .toList());
-        if (!used.isEmpty()) {
-            return CompletableFuture.completedStage(Saved.failed(used));
+        List<VolumeMount> writable = record.spec().extras().volumes().stream()
+                .filter(volume -> !volume.readOnly())
+                .toList();
+        Runnable unlock;
+        try {
+            unlock = vm.services.volumes().lockForSnapshot(vm.name, writable);
+        } catch (ClusterException e) {
+            return CompletableFuture.completedStage(Saved.failed(e.getMessage()));
         }
+        try {
+            return save(record, machine, request);
+        } finally {
+            saver().finished(vm.name).thenRun(unlock);
+        }
+    }
+
+    /** @param machine null for a stopped or sleeping VM */
+    private CompletionStage<Saved> save(VmRecord record, RemoteMachine machine, HostActor.SaveBase request) {
+        Keeping how = request.how();
         return machine == null
                 ? unlessRemoved(saver().saveDisks(record, how))
                 : saver().save(

@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +31,9 @@ final class VolumeLocks {
 
     /** The volumes that VMs will have after the operations in progress, by VM. */
     private final Map<String, VolumeUse> reserved = new HashMap<>();
+
+    /** The writable volumes of the snapshots in progress, which can outlast their VMs. */
+    private final List<VolumeUse> snapshots = new ArrayList<>();
 
     VolumeLocks(VmHost host, BaseSaver bases) {
         this.host = host;
@@ -74,6 +78,34 @@ final class VolumeLocks {
 
     synchronized void unreserve(String vm) {
         reserved.remove(vm);
+    }
+
+    /**
+     * Locks a VM's writable volumes against other snapshots and volume operations, which would erase the frozen layers.
+     * Returns the action that unlocks them. Fails with CONFLICT.
+     */
+    synchronized Runnable lockForSnapshot(String vm, List<VolumeMount> writable) {
+        String conflict = conflict(vm, writable);
+        if (!conflict.isEmpty()) {
+            throw new ClusterException(ErrorCode.CONFLICT, conflict);
+        }
+        for (VolumeMount volume : writable) {
+            for (String other : VolumeUse.users(volume.name(), snapshots)) {
+                if (!other.equals(vm)) {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "volume " + volume.name() + " is part of a snapshot of VM " + other
+                                    + " that is still being stored. Try again when that has finished");
+                }
+            }
+        }
+        VolumeUse snapshot = new VolumeUse(vm, VmState.STOPPED.label(), writable);
+        snapshots.add(snapshot);
+        return () -> unlock(snapshot);
+    }
+
+    private synchronized void unlock(VolumeUse snapshot) {
+        snapshots.remove(snapshot);
     }
 
     private List<VolumeUse> uses() {
@@ -125,7 +157,8 @@ final class VolumeLocks {
         String other = order.verb() == VolumeOrder.Verb.KEEP ? user(volume, true) : reader;
         if (other != null) {
             refuse(order, "volume " + volume + " is in use by VM " + other + ". Stop that VM first", other);
-        } else if (VolumeUse.users(volume, uses()).stream().anyMatch(bases::isBusy)) {
+        } else if (VolumeUse.users(volume, uses()).stream().anyMatch(bases::isBusy)
+                || !VolumeUse.users(volume, snapshots).isEmpty()) {
             refuse(order, busyMessage(volume), null);
         } else {
             exclusively(volume, () -> bases.atVolume(order, reader != null), (how, content) -> order.replyTo()

@@ -17,6 +17,7 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.List;
@@ -447,6 +448,36 @@ class VmActorTest {
         assertNothing(host.unmade);
         saver.finished.complete(null);
         assertTrue(take(host.unmade));
+    }
+
+    @Test
+    void volumeOfASnapshotStaysLockedAfterItsVmIsRemoved() throws InterruptedException {
+        SlowHost host = new SlowHost();
+        VmContext.Services services = services(host);
+        VolumeLocks locks = services.volumes();
+        List<VolumeMount> data = List.of(new VolumeMount("data", "/data", false, 64));
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        VmRecord record = VmRecord.of("vm", SPEC.withVolumes(data), 1, VmState.STOPPED, "");
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(services, parent.ref(), record, VmState.STOPPED, null));
+        vm.tell(snapshot(kit.createTestProbe(BaseSaver.Saved.class)));
+        saver.captured.complete(null);
+        awaitView(parent, view -> "storing a snapshot".equals(view.operation()));
+        vm.tell(lifecycle(it -> it.remove(StopCause.UNNAMED, reply -> {})));
+        take(host.deletes).complete(null);
+        kit.createTestProbe().expectTerminated(vm, Duration.ofSeconds(LIMIT_S));
+        locks.forget("vm");
+
+        assertEquals("", locks.conflict("other", data), "another VM may use the volume");
+        assertEquals(
+                "volume data is part of a snapshot of VM vm that is still being stored. Try again when that has finished",
+                assertThrows(ClusterException.class, () -> locks.lockForSnapshot("other", data))
+                        .getMessage());
+        TestProbe<VolumeOrder.Done> client = kit.createTestProbe(VolumeOrder.Done.class);
+        locks.perform(new VolumeOrder(VolumeOrder.Verb.REPLACE, "data", 64, null, client.ref()));
+        assertEquals(ErrorCode.CONFLICT, client.receiveMessage().reply().code());
+
+        saver.finished.complete(null);
+        locks.lockForSnapshot("other", data).run();
     }
 
     @Test
