@@ -7,6 +7,7 @@ import dev.stardust.chaos.bench.cluster.FailoverPart;
 import dev.stardust.chaos.bench.cluster.PeersPart;
 import dev.stardust.chaos.bench.cluster.PgbenchPart;
 import dev.stardust.chaos.bench.cluster.PlacementPart;
+import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.ops.cli.ApiClient;
@@ -45,7 +46,7 @@ import picocli.CommandLine.Spec;
         footerHeading = "%nExample:%n",
         footer = {"  ./stardust bench cluster --vms 200", "  ./stardust bench cluster --part failover --rounds 3"},
         description = "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real"
-                + " VMs on three nodes. Needs KVM. With --trace, measure rebalancing instead, which needs no KVM."
+                + " VMs on three nodes. Only the deploy needs KVM. With --trace, measure rebalancing instead."
                 + " With --part, run one of the other cluster benchmarks instead.")
 final class ClusterCommand implements Callable<Integer> {
     private static final int HOSTS = 10_000;
@@ -228,6 +229,10 @@ final class ClusterCommand implements Callable<Integer> {
     }
 
     private String deployment() throws IOException {
+        if (!GuestRunner.kvm().usable()) {
+            return "The deploy was not measured, because this host has no usable KVM: "
+                    + GuestRunner.kvm().why();
+        }
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-cluster-");
             teardown.add(() -> LocalCluster.deleteTree(folder));

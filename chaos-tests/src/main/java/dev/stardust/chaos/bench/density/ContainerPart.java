@@ -2,7 +2,6 @@ package dev.stardust.chaos.bench.density;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.Podman;
 import dev.stardust.chaos.bench.ResidentCli;
 import dev.stardust.chaos.bench.Timings;
@@ -27,10 +26,6 @@ final class ContainerPart {
     private ContainerPart() {}
 
     static void measure(DensityNode node, int rounds, Teardown teardown, Report report) throws IOException {
-        if (!External.present("podman")) {
-            throw new ToolException(
-                    ToolException.REFUSED, "podman is not installed. Run 'sudo apt-get install podman runc'");
-        }
         report.add("## A container that runs `true`, from start to exit");
         List<String> podman = Podman.command(node.cluster().folder(), "overlay", teardown);
         List<String> stardust = ResidentCli.command(

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.density;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -59,6 +60,10 @@ public final class DensityCommand implements Callable<Integer> {
         if (!ProcessUser.isRoot()) {
             throw new ToolException(
                     ToolException.REFUSED, "bench density builds images and runs containers: run it with sudo");
+        }
+        if (parts.contains(Part.CONTAINER) && !External.present("podman")) {
+            throw new ToolException(
+                    ToolException.REFUSED, "podman is not installed. Run 'sudo apt-get install podman runc'");
         }
         Report report = new Report(
                         "bench-density",
