@@ -30,6 +30,7 @@ final class WorkerBench {
     }
 
     public static void main(String[] args) throws Exception {
+        int vms = Integer.parseInt(args[3]);
         Path data = Files.createTempDirectory("worker-bench");
         WorkerSettings settings = new WorkerSettings(
                 data.resolve("workers"),
@@ -38,7 +39,7 @@ final class WorkerBench {
                 args[0],
                 args[1],
                 List.of(args).subList(6, args.length),
-                1_000,
+                Math.max(vms, WorkerSettings.DEFAULT_MAX_MACHINES),
                 Duration.ofSeconds(60),
                 Duration.ofSeconds(60),
                 Boolean.parseBoolean(args[5]));
@@ -52,7 +53,7 @@ final class WorkerBench {
             }
         }));
         try {
-            new WorkerBench(data, workers, args[2], Integer.parseInt(args[4])).run(Integer.parseInt(args[3]));
+            new WorkerBench(data, workers, args[2], Integer.parseInt(args[4])).run(vms);
         } finally {
             await(workers.shutdown(true));
             FileTree.delete(data);
