@@ -11,6 +11,7 @@ import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.local.FreePorts;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -45,7 +47,7 @@ class RemoteImageTest {
     private static final int LIMIT_MS = 120_000;
     private static final long IMAGE_BYTES = 1L << 30;
 
-    /** An offset near the image's end, which is fetched last unless a guest reads it. */
+    /** An offset that the guest does not read while it boots. */
     private static final int AT_MIB = 1_000;
 
     private static final int READ_MIB = 16;
@@ -68,7 +70,7 @@ class RemoteImageTest {
         source = nodes.add("node-1", "127.0.0.1", ports, command -> Stream.concat(
                         Stream.of("env", "STARDUST_COPY_MIBS=0"), command.stream())
                 .toList());
-        here = nodes.add(2, ports);
+        here = nodes.add("node-2", "127.0.0.1", ports + FreePorts.PORTS_PER_NODE, RemoteImageTest::fetchingOnDemand);
         nodes.add(3, ports);
         nodes.start(source);
         nodes.awaitState(source, "standby", LIMIT_MS);
@@ -88,6 +90,13 @@ class RemoteImageTest {
             nodes.awaitState(member, "member", LIMIT_MS);
         }
         cli = Cli.of(nodes, here);
+    }
+
+    /** Postpones the background fetch, which would otherwise begin during a slow boot. FetchOrderTest covers its timing. */
+    private static List<String> fetchingOnDemand(List<String> command) {
+        List<String> wrapped = new ArrayList<>(command);
+        wrapped.add(wrapped.indexOf("-cp"), "-Dstardust.lazy.quiet.ms=3600000");
+        return wrapped;
     }
 
     @AfterAll

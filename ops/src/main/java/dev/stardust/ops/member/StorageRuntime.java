@@ -39,8 +39,8 @@ import org.slf4j.LoggerFactory;
 final class StorageRuntime {
     private static final Logger LOG = LoggerFactory.getLogger(StorageRuntime.class);
 
-    /** The rest of a disk is loaded once its guest has not waited for a read for this long. */
-    private static final long QUIET_MS = 10_000;
+    /** The rest of a disk is loaded once its guest has not waited for a read for this long. Tests raise it. */
+    private static final long QUIET_MS = Long.getLong("stardust.lazy.quiet.ms", 10_000);
 
     /** How long the reads of a starting VM are recorded, for prefetching at later starts. */
     private static final long RECORD_READS_MS = 20_000;
