@@ -2,7 +2,6 @@ package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.Attempt;
@@ -47,9 +46,6 @@ final class LocalVms {
 
     /** An upper bound only: the migration state machines time out first. */
     static final Duration LONG = Duration.ofDays(365);
-
-    /** The cluster state refuses a sleep until this host has seen the end of the migration. */
-    private static final RetryPolicy SLEEP_AGAIN = RetryPolicy.everyMs(300).attempts(3);
 
     /** Shorter than the time for which the scheduler waits for the start of a migration. */
     private static final Duration WAKE_TIMEOUT = Duration.ofSeconds(30);
@@ -195,8 +191,8 @@ final class LocalVms {
                 && before.state() == VmState.SLEEPING
                 && before.reasonCode() != ReasonCode.WAITING_FOR_MEMORY) {
             SleepRequest.Reason why = new SleepRequest.Reason(before.reason(), before.reasonCode());
-            var unused = SLEEP_AGAIN.repeatUntil(VmReply::ok, () -> wasWoken.apply(vm)
-                    .thenCompose(woken -> woken ? CompletableFuture.completedStage(VmReply.done(vm)) : sleep(vm, why)));
+            var unused = new ReturnToSleep(() -> workers.machine(vm), () -> wasWoken.apply(vm), () -> sleep(vm, why))
+                    .start();
         }
     }
 
