@@ -24,12 +24,7 @@ public final class Podman {
     private Podman() {}
 
     /** Returns the start of a command line. The teardown removes all containers. */
-    static List<String> command(Path folder, Teardown teardown) throws IOException {
-        return command(folder, "vfs", teardown);
-    }
-
-    /** Like {@link #command(Path, Teardown)}, with another storage driver. */
-    public static List<String> command(Path folder, String driver, Teardown teardown) throws IOException {
+    public static List<String> command(Path folder, Teardown teardown) throws IOException {
         Path settings = Files.writeString(
                 folder.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
         // An empty file keeps podman from contacting an image registry for a missing image.
@@ -39,7 +34,7 @@ public final class Podman {
                 "CONTAINERS_CONF=" + settings,
                 "CONTAINERS_REGISTRIES_CONF=" + registries,
                 "podman",
-                "--storage-driver=" + driver,
+                "--storage-driver=overlay",
                 "--root=" + folder.resolve("containers"),
                 "--runroot=" + folder.resolve("running"));
         teardown.add(() -> {

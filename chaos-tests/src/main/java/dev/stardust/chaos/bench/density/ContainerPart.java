@@ -27,7 +27,7 @@ final class ContainerPart {
 
     static void measure(DensityNode node, int rounds, Teardown teardown, Report report) throws IOException {
         report.add("## A container that runs `true`, from start to exit");
-        List<String> podman = Podman.command(node.cluster().folder(), "overlay", teardown);
+        List<String> podman = Podman.command(node.cluster().folder(), teardown);
         List<String> stardust = ResidentCli.command(
                 Version.today(), node.cluster(), node.cluster().folder());
         run(podman, "load -i " + node.importDebian());
