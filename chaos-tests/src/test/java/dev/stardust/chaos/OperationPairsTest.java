@@ -107,6 +107,22 @@ class OperationPairsTest {
         run(1, pairs, Integer.MAX_VALUE);
     }
 
+    @Test
+    @Tag("soak")
+    @Timeout(600)
+    void vmThatIsStartedAsItsMoveBeginsDoesNotFail() throws Exception {
+        List<Pair> pairs = new ArrayList<>();
+        for (int offsetMs = 0; offsetMs <= 50; offsetMs += 10) {
+            for (Command starting : List.of(Command.START, Command.RESTART)) {
+                pairs.add(
+                        new Pair(pairs.size() + 1, Phase.STOPPED, starting, Command.MIGRATE, offsetMs, List.of(0, 0)));
+                pairs.add(
+                        new Pair(pairs.size() + 1, Phase.STOPPED, Command.MIGRATE, starting, offsetMs, List.of(0, 0)));
+            }
+        }
+        run(1, pairs, Integer.MAX_VALUE);
+    }
+
     private static List<Pair> randomPairs(long seed, int count) {
         System.out.println("-Dstardust.pairs.seed=" + seed);
         Random random = new Random(seed);

@@ -8,8 +8,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * Puts the guest that woke for a migration back to sleep. Requests name only the VM, so they stop once that name has
- * another machine: the VM was then restarted, restored, or replaced by a new VM.
+ * Puts the guest that woke for a migration back to sleep. A sleep request identifies the VM by name, so retries stop
+ * when its machine changes. The VM was then restarted, restored, or replaced by a new VM.
  *
  * @param machine returns the machine that has the VM's name now
  * @param wasWoken returns whether a user has woken the VM since the migration began

@@ -8,6 +8,7 @@ import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.Care;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
@@ -16,6 +17,7 @@ import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
@@ -139,20 +141,33 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     }
 
     @Override
-    public Optional<String> startRefusal(String vm) {
-        return shutsDown.getAsBoolean()
-                ? Optional.of("cannot start VM " + vm
-                        + ": its host is shutting down. To cancel that, run 'stardust node ready "
-                        + catalog.now().hostName(host) + "'")
-                : Optional.empty();
+    public Optional<VmReply> startRefusal(String vm) {
+        Picture now = catalog.now();
+        try {
+            requireNoShutdown(vm);
+            // The VM's new host may not have seen the end of the move yet.
+            if (now.find(Kind.PLACEMENTS, vm).map(Placement::host).equals(Optional.of(host))) {
+                now.requireNotRelocating(vm);
+            }
+            return Optional.empty();
+        } catch (ClusterException e) {
+            return Optional.of(VmReply.failed(vm, e.code(), e.getMessage()));
+        }
+    }
+
+    private void requireNoShutdown(String vm) {
+        if (shutsDown.getAsBoolean()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot start VM " + vm + ": its host is shutting down. To cancel that, run 'stardust node ready "
+                            + catalog.now().hostName(host) + "'");
+        }
     }
 
     @Override
     public Supplier<CompletionStage<?>> permit(VmRecord vm) {
         Picture now = catalog.now();
-        startRefusal(vm.name()).ifPresent(why -> {
-            throw new ClusterException(ErrorCode.REFUSED, why);
-        });
+        requireNoShutdown(vm.name());
         ContainerRules.requireMountable(now, vm.spec());
         Placement place = now.placements().get(vm.name());
         if (vm.state() == VmState.INCOMING) {
@@ -171,7 +186,7 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
                             + " off and remove it with 'stardust node rm --force'");
         }
         if (!isGuarded(vm)) {
-            now.requireNotRelocating(vm.name());
+            OfflineMove.requireStartMayContinue(now, vm.name());
             return null;
         }
         return () -> (fence.isArmed() || now.find(Kind.DRAINS, host).isPresent()
@@ -181,7 +196,7 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
                     if (!picture.isAt(vm.name(), host, vm.epoch())) {
                         throw elsewhere(vm);
                     }
-                    picture.requireNotRelocating(vm.name());
+                    OfflineMove.requireStartMayContinue(picture, vm.name());
                 });
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -104,6 +105,12 @@ final class MoveOfflineTest {
                 Kind.REPLICAS.put("data", ReplicaEntry.of("source", "00")));
         move = OfflineMove.of(now(), List.of("web"), List.of("data"), "target", null);
         apply(plan(move).change());
+    }
+
+    @Test
+    void reservationRefusesANewStartButNotOneInProgress() {
+        assertThrows(ClusterException.class, () -> now().requireNotRelocating("web"));
+        assertDoesNotThrow(() -> OfflineMove.requireStartMayContinue(now(), "web"));
     }
 
     @Test

@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -75,6 +76,12 @@ final class RelocateTest {
 
     private Picture booked() {
         return apply(relocate.plan(drained()).change().then());
+    }
+
+    @Test
+    void reservationFailsAStartInProgress() {
+        Picture reserved = booked();
+        assertThrows(ClusterException.class, () -> OfflineMove.requireStartMayContinue(reserved, "web"));
     }
 
     @Test

@@ -47,8 +47,8 @@ public interface Care {
         return true;
     }
 
-    /** Returns why this host starts no VM now, as a message about this VM. Internal: not part of the supported API. */
-    default Optional<String> startRefusal(String vm) {
+    /** Returns the reply to a start request if the VM may not start now. Internal: not part of the supported API. */
+    default Optional<VmReply> startRefusal(String vm) {
         return Optional.empty();
     }
 

@@ -311,6 +311,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         } else if (!router.isReady()) {
             m.replyTo().tell(router.stillStarting(m.vm()));
         } else {
+            Optional<VmReply> refusal = host.care().startRefusal(m.vm());
+            if (refusal.isPresent()) {
+                return handled(() -> m.replyTo().tell(refusal.get()));
+            }
             String used = volumes.reserve(m.vm(), m.spec().extras().volumes());
             if (!used.isEmpty()) {
                 return handled(() -> m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, used)));

@@ -75,10 +75,10 @@ record LifecycleOperations(VmContext vm) {
         }
     }
 
-    /** A start that fails later erases the VM's stop cause, which decides whether the VM starts with its node. */
+    /** A later refusal leaves the VM failed, and erases the stop cause that decides whether it starts with its node. */
     private boolean hostAllowsStart(Consumer<VmReply> reply) {
-        Optional<String> refusal = vm.services.host().care().startRefusal(vm.name);
-        refusal.ifPresent(why -> reply.accept(VmReply.failed(vm.name, ErrorCode.REFUSED, why)));
+        Optional<VmReply> refusal = vm.services.host().care().startRefusal(vm.name);
+        refusal.ifPresent(reply);
         return refusal.isEmpty();
     }
 

@@ -39,6 +39,8 @@ public record OfflineMove(
     /** The prefix of the attempt id in the reservation that keeps a new copy until its first reader migrates. */
     private static final String COPIED = "copied-";
 
+    private static final String ID_PREFIX = MoveEntry.RELOCATION + "offline-";
+
     public OfflineMove {
         vms = Collections.unmodifiableMap(new TreeMap<>(vms));
         volumes = List.copyOf(volumes);
@@ -51,13 +53,23 @@ public record OfflineMove(
                 : picture.placed(vms.get(0)).host();
         Map<String, Long> epochs = new TreeMap<>();
         vms.forEach(vm -> epochs.put(vm, picture.placed(vm).epoch()));
-        return new OfflineMove(MoveEntry.RELOCATION + UUID.randomUUID(), source, target, epochs, volumes, why, false);
+        return new OfflineMove(ID_PREFIX + UUID.randomUUID(), source, target, epochs, volumes, why, false);
     }
 
     /** Creates a move that gives the target a read-only copy of these volumes, which are on one host. */
     public static OfflineMove copyOf(Picture picture, List<String> volumes, String target, String why) {
         OfflineMove move = of(picture, List.of(), volumes, target, why);
         return new OfflineMove(move.id, move.source, target, Map.of(), volumes, why, true);
+    }
+
+    /**
+     * Fails a start in progress if the VM's disks may be copied meanwhile. An offline move first locks its VMs, and
+     * cannot lock one that is starting. A move in a cluster with older nodes relies only on its reservation.
+     */
+    public static void requireStartMayContinue(Picture picture, String vm) {
+        picture.find(Kind.BOOKINGS, vm)
+                .filter(reservation -> !reservation.attempt().startsWith(ID_PREFIX))
+                .ifPresent(reservation -> picture.requireNotRelocating(vm));
     }
 
     /** Whether no VM takes part. Each volume then has a reservation of its own. */
