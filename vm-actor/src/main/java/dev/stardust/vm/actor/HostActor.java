@@ -311,8 +311,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         } else if (!router.isReady()) {
             m.replyTo().tell(router.stillStarting(m.vm()));
         } else {
+            // During a shutdown, the start fails later instead. The VM then exists, and can start after 'node ready'.
             Optional<VmReply> refusal = host.care().startRefusal(m.vm());
-            if (refusal.isPresent()) {
+            if (refusal.isPresent() && refusal.get().code() == ErrorCode.CONFLICT) {
                 return handled(() -> m.replyTo().tell(refusal.get()));
             }
             String used = volumes.reserve(m.vm(), m.spec().extras().volumes());
