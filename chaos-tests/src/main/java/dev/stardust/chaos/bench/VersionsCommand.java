@@ -2,6 +2,7 @@ package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
@@ -71,6 +72,9 @@ final class VersionsCommand implements Callable<Integer> {
             }
             report.add("Times are for whole commands, as medians of " + rounds + " rounds.")
                     .add(table(older.took, today.took));
+            if (!GuestRunner.kvm().usable()) {
+                report.add("Test guests were not measured, because this host has no KVM.");
+            }
         }
     }
 
@@ -106,6 +110,17 @@ final class VersionsCommand implements Callable<Integer> {
         }
 
         void round() {
+            // Version 0.1a places test guests only on hosts with KVM.
+            if (GuestRunner.kvm().usable()) {
+                startAndMigrateTestGuest();
+            }
+            time("`run --rm busybox true`", "run --rm --memory 128MiB --host node-1 busybox true");
+            time("`exec true`", "exec linux true");
+            time("64 MiB written to the disk, direct", "exec linux -- " + WRITE);
+            time("64 MiB read, direct", "exec linux -- " + READ);
+        }
+
+        private void startAndMigrateTestGuest() {
             time("start of a test guest", "run --name small --memory 128MiB --host node-1 --args fill_mib=64");
             LocalCluster.await(
                     "the test guest has filled its memory",
@@ -113,10 +128,6 @@ final class VersionsCommand implements Callable<Integer> {
                     () -> GuestLog.read(first.serialLog("small")).last().isPresent());
             time("its migration, 64 MiB filled", "migrate small --to node-2");
             type("rm --force small");
-            time("`run --rm busybox true`", "run --rm --memory 128MiB --host node-1 busybox true");
-            time("`exec true`", "exec linux true");
-            time("64 MiB written to the disk, direct", "exec linux -- " + WRITE);
-            time("64 MiB read, direct", "exec linux -- " + READ);
         }
 
         private void time(String what, String command) {
