@@ -69,7 +69,7 @@ final class CliCommand implements Callable<Integer> {
             }
             report.add(table(today.took(), older.took(), podman));
             if (!GuestRunner.kvm().usable()) {
-                report.add("Test guests were not measured, because this host has no KVM.");
+                report.add("Test guests were not measured, because KVM is unavailable or disabled.");
             }
         }
         report.write(Report.home());

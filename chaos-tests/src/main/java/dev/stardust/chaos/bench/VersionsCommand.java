@@ -24,8 +24,8 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench versions --from ../stardust-old",
-        description =
-                "Compare VM start, exec, disk I/O and migration in this version of Stardust and in an older" + " one.")
+        description = "Compare VM start, exec, disk I/O and migration in this version of Stardust and in an older one."
+                + " Migration is measured only with KVM.")
 final class VersionsCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final String WRITE =
@@ -73,7 +73,7 @@ final class VersionsCommand implements Callable<Integer> {
             report.add("Times are for whole commands, as medians of " + rounds + " rounds.")
                     .add(table(older.took, today.took));
             if (!GuestRunner.kvm().usable()) {
-                report.add("Test guests were not measured, because this host has no KVM.");
+                report.add("Test guests were not measured, because KVM is unavailable or disabled.");
             }
         }
     }
