@@ -98,8 +98,11 @@ public record HostEntry(
     /** Adds patches in the saved memory of incremental snapshots. */
     public static final int PATCH_LEVEL = 17;
 
+    /** Adds the CPU features of hosts and guests, and machine states that are larger than a chunk. */
+    public static final int HARDWARE_LEVEL = 18;
+
     /** The feature level of this version. */
-    public static final int LEVEL = PATCH_LEVEL;
+    public static final int LEVEL = HARDWARE_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
