@@ -15,11 +15,7 @@ import java.util.stream.Stream;
  * with kvm-clock. It has no mitigation bits, so the guest kernel selects mitigations that need no CPU support.
  */
 public enum CpuTemplate {
-    /**
-     * All that this host's KVM offers, with two exceptions. Nested virtualization is hidden because its state is not
-     * saved. The invariant TSC is hidden because Linux would prefer it to kvm-clock, and only kvm-clock stays right
-     * across a restore or a migration.
-     */
+    /** All features of this host's KVM that {@link FeatureWord} allows. */
     HOST(0, 0, 0, 0),
     /** CMPXCHG16B, LAHF, POPCNT and SSE up to 4.2. */
     X86_64_V2(V2.BASIC_ECX, 0, 0, V2.AMD_ECX),
@@ -46,17 +42,7 @@ public enum CpuTemplate {
     /** ARAT: the APIC's timer does not stop when the CPU sleeps. */
     private static final int POWER_EAX = 1 << 2;
 
-    private static final int VMX = 1 << 5;
-    private static final int SVM = 1 << 2;
-    private static final int INVARIANT_TSC = 1 << 8;
-
-    private static final int HYPERVISOR_LEAVES = 0x4000;
     private static final int PHYSICAL_BITS = 40;
-    private static final int LINEAR_BITS = 48;
-    private static final int AVX_STATE = 2;
-
-    /** Bytes of an XSAVE area with AVX state: 512, header 64, upper halves of 16 registers. */
-    private static final int AVX_AREA_BYTES = 832;
 
     private static final class V2 {
         /** SSE3, SSSE3, CX16, SSE4.1, SSE4.2, POPCNT. */
@@ -123,26 +109,14 @@ public enum CpuTemplate {
      * @throws KvmException if the host lacks a feature; the message names it
      */
     public Cpuid applyTo(Cpuid host) {
-        if (this == HOST) {
-            return host.map(CpuTemplate::migratable);
-        }
-        String missing = level().missingOn(host);
+        String missing = this == HOST ? null : level().missingOn(host);
         if (missing != null) {
             throw new KvmException(
                     "this host's CPU lacks a feature of " + this + ": " + missing + "; choose a lower CPU template or "
                             + HOST,
                     0);
         }
-        return host.map(this::limit);
-    }
-
-    private static CpuidLeaf migratable(CpuidLeaf leaf) {
-        return switch (leaf.function()) {
-            case 1 -> leaf.masked(-1, -1, ~VMX, -1);
-            case 0x8000_0001 -> leaf.masked(-1, -1, ~SVM, -1);
-            case 0x8000_0007 -> leaf.masked(-1, -1, -1, ~INVARIANT_TSC);
-            default -> leaf;
-        };
+        return host.limitedTo(limit(host.features()));
     }
 
     /** Returns the feature bits that a host must support for this level. */
@@ -154,39 +128,19 @@ public enum CpuTemplate {
                 CpuidLeaf.of(0x8000_0001, 0, 0, amdEcx, BASELINE_AMD_EDX)));
     }
 
-    private CpuidLeaf limit(CpuidLeaf leaf) {
-        if (leaf.function() >>> 16 == HYPERVISOR_LEAVES) {
-            return leaf;
+    /** Returns those of a host's features that belong to this template. Internal: not part of the supported API. */
+    public CpuFeatureSet limit(CpuFeatureSet host) {
+        if (this == HOST) {
+            return host;
         }
-        return switch (leaf.function()) {
-            // Vendor, cache, topology and name leaves pass through, because no instruction depends on them.
-            case 0, 2, 4, 0xb, 0x1f -> leaf;
-            case 0x8000_0000, 0x8000_0002, 0x8000_0003, 0x8000_0004, 0x8000_0005, 0x8000_0006 -> leaf;
-            case 0x8000_001d, 0x8000_001e -> leaf;
-            case 1 ->
-                leaf.masked(-1, -1, basicEcx | GUEST_ECX, BASELINE_EDX | COMMON_EDX | CpuTopology.HYPER_THREADING);
-            case 6 -> leaf.masked(POWER_EAX, 0, 0, 0);
-            case 7 -> leaf.index() == 0 ? leaf.masked(0, extendedEbx, 0, 0) : nothing(leaf);
-            case 0xd -> xsave(leaf);
-            case 0x8000_0001 -> leaf.masked(-1, -1, amdEcx | CpuTopology.CMP_LEGACY, BASELINE_AMD_EDX | COMMON_AMD_EDX);
-            case 0x8000_0008 -> leaf.with(addresses(leaf.eax()), 0, leaf.ecx(), 0);
-            default -> nothing(leaf);
-        };
-    }
-
-    private CpuidLeaf xsave(CpuidLeaf leaf) {
-        if (leaf.index() == 0) {
-            int size = xsaveEax == 0 ? 0 : AVX_AREA_BYTES;
-            return leaf.with(xsaveEax, size, size, 0);
-        }
-        return leaf.index() == AVX_STATE && xsaveEax != 0 ? leaf : nothing(leaf);
-    }
-
-    private static int addresses(int eax) {
-        return Math.min(eax & 0xff, PHYSICAL_BITS) | (LINEAR_BITS << 8);
-    }
-
-    private static CpuidLeaf nothing(CpuidLeaf leaf) {
-        return leaf.with(0, 0, 0, 0);
+        Cpuid most = new Cpuid(List.of(
+                CpuidLeaf.of(1, 0, 0, basicEcx | GUEST_ECX, BASELINE_EDX | COMMON_EDX | CpuTopology.HYPER_THREADING),
+                CpuidLeaf.of(6, POWER_EAX, 0, 0, 0),
+                CpuidLeaf.of(7, 0, extendedEbx, 0, 0),
+                CpuidLeaf.of(0xd, xsaveEax, 0, 0, 0),
+                CpuidLeaf.of(0x4000_0001, -1, 0, 0, 0),
+                CpuidLeaf.of(0x8000_0001, 0, 0, amdEcx | CpuTopology.CMP_LEGACY, BASELINE_AMD_EDX | COMMON_AMD_EDX),
+                CpuidLeaf.of(0x8000_0008, PHYSICAL_BITS, 0, 0, 0)));
+        return host.commonWith(most.features());
     }
 }

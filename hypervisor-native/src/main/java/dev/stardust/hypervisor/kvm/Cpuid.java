@@ -3,9 +3,15 @@ package dev.stardust.hypervisor.kvm;
 import dev.stardust.hypervisor.kvm.CpuidLeaf.Register;
 import dev.stardust.hypervisor.kvm.KvmStructs.KvmCpuid2;
 import dev.stardust.hypervisor.kvm.KvmStructs.KvmCpuidEntry2;
+import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
@@ -21,35 +27,20 @@ public final class Cpuid {
     private static final int OSXSAVE = 1 << 27;
     private static final int OSPKE = 1 << 4;
 
-    /**
-     * The CPUID registers that hold feature bits. A feature that a guest has seen must stay available after a restore.
-     */
-    private enum Features {
-        BASIC_ECX(1, Register.ECX, HYPERVISOR | OSXSAVE),
-        BASIC_EDX(1, Register.EDX, CpuTopology.HYPER_THREADING),
-        EXTENDED_EBX(7, Register.EBX, 0),
-        EXTENDED_ECX(7, Register.ECX, OSPKE),
-        EXTENDED_EDX(7, Register.EDX, 0),
-        XSAVE_EAX(0xd, Register.EAX, 0),
-        KVM_EAX(0x4000_0001, Register.EAX, 0),
-        AMD_ECX(0x8000_0001, Register.ECX, CpuTopology.CMP_LEGACY),
-        AMD_EDX(0x8000_0001, Register.EDX, 0);
+    /** Earlier versions compared only these registers, and the guests that they saved must still resume. */
+    private static final Set<FeatureWord> ALWAYS_COMPARED = EnumSet.of(
+            FeatureWord.BASIC_ECX,
+            FeatureWord.BASIC_EDX,
+            FeatureWord.EXTENDED_EBX,
+            FeatureWord.EXTENDED_ECX,
+            FeatureWord.EXTENDED_EDX,
+            FeatureWord.XSAVE_EAX,
+            FeatureWord.KVM_EAX,
+            FeatureWord.AMD_ECX,
+            FeatureWord.AMD_EDX);
 
-        private final int function;
-        private final Register register;
-        private final int ignored;
-
-        Features(int function, Register register, int ignored) {
-            this.function = function;
-            this.register = register;
-            this.ignored = ignored;
-        }
-
-        int in(Cpuid cpuid) {
-            CpuidLeaf leaf = cpuid.leaf(function, 0);
-            return leaf == null ? 0 : leaf.get(register);
-        }
-    }
+    /** The width of a physical address on a CPU that does not report it. */
+    private static final int DEFAULT_ADDRESS_BITS = 36;
 
     private final List<CpuidLeaf> leaves;
 
@@ -119,19 +110,54 @@ public final class Cpuid {
     }
 
     /**
-     * Checks that a host offers every feature in these leaves.
+     * Checks that a host offers the features in the main registers of these leaves. Hints do not count.
      *
      * @return a description of the first leaf with missing bits, or null if nothing is missing
      */
     public String missingOn(Cpuid host) {
-        for (Features f : Features.values()) {
-            int missing = f.in(this) & ~f.in(host) & ~f.ignored;
-            if (missing != 0) {
-                return "CPUID leaf 0x" + Integer.toHexString(f.function) + " (" + f + "), bits 0x"
-                        + Integer.toHexString(missing);
+        CpuFeatureSet missing = features().missingOn(host.features());
+        for (FeatureWord word : ALWAYS_COMPARED) {
+            if (missing.bits(word.key) != 0) {
+                return "CPUID leaf 0x" + word.key.substring(0, word.key.indexOf('.')) + " (" + word + "), bits 0x"
+                        + Long.toHexString(missing.bits(word.key));
             }
         }
         return null;
+    }
+
+    /** Returns all bits of the registers that hold features. Internal: not part of the supported API. */
+    public CpuFeatureSet features() {
+        Map<String, Long> registers = new HashMap<>();
+        for (CpuidLeaf leaf : leaves) {
+            for (Register register : Register.values()) {
+                registers.putIfAbsent(
+                        FeatureWord.key(leaf.function(), leaf.index(), register),
+                        Integer.toUnsignedLong(leaf.get(register)));
+            }
+        }
+        Map<String, Long> words = new HashMap<>();
+        for (FeatureWord word : FeatureWord.values()) {
+            long mirrored = word == FeatureWord.BASIC_ECX ? OSXSAVE : word == FeatureWord.EXTENDED_ECX ? OSPKE : 0;
+            words.put(word.key, registers.getOrDefault(word.key, 0L) & ~mirrored);
+        }
+        CpuidLeaf widths = leaf(0x8000_0008, 0);
+        return new CpuFeatureSet(
+                CpuFeatureSet.VMM, vendor(), widths == null ? DEFAULT_ADDRESS_BITS : widths.eax() & 0xff, words);
+    }
+
+    /** Returns these leaves with only the allowed features that {@code limit} also has. Internal: not part of the supported API. */
+    public Cpuid limitedTo(CpuFeatureSet limit) {
+        return new CpuidFilter(this, features().allowed().commonWith(limit)).apply();
+    }
+
+    private String vendor() {
+        CpuidLeaf leaf = leaf(0, 0);
+        if (leaf == null) {
+            return CpuFeatureSet.ANY_VENDOR;
+        }
+        ByteBuffer name = ByteBuffer.allocate(3 * Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        name.putInt(leaf.ebx()).putInt(leaf.edx()).putInt(leaf.ecx());
+        return new String(name.array(), StandardCharsets.US_ASCII).replaceAll("\\W", "_");
     }
 
     List<CpuidLeaf> leaves() {

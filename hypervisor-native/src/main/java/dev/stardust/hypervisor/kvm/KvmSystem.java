@@ -119,6 +119,13 @@ public final class KvmSystem extends KvmFd {
         return supportedCpuid;
     }
 
+    /** Returns the features that this host offers to guests. Internal: not part of the supported API. */
+    public CpuFeatureSet offeredFeatures() {
+        UnsafeBuffer msr = MsrList.single(MsrList.ARCH_CAPABILITIES, 0);
+        call(KvmIoctl.KVM_GET_MSRS, msr); // The value stays zero if KVM lacks the register.
+        return supportedCpuid.features().allowed().withCapabilities(MsrList.firstValue(msr));
+    }
+
     private Cpuid askSupportedCpuid() {
         UnsafeBuffer list = struct(KvmStructs.KvmCpuid2.ENTRIES + MAX_CPUID_ENTRIES * KvmStructs.KvmCpuidEntry2.SIZE);
         list.putInt(KvmStructs.KvmCpuid2.NENT, MAX_CPUID_ENTRIES);

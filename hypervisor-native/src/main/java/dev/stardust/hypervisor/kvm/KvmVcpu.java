@@ -144,17 +144,19 @@ public final class KvmVcpu extends KvmFd {
      * use the page attribute table. If KVM rejects them, its defaults remain.
      */
     public void setFirmwareMsrs() {
-        UnsafeBuffer msr = struct(KvmStructs.KvmMsrs.ENTRIES + KvmStructs.KvmMsrEntry.SIZE);
-        int data = KvmStructs.KvmMsrs.ENTRIES + KvmStructs.KvmMsrEntry.DATA;
-        msr.putInt(KvmStructs.KvmMsrs.NMSRS, 1);
-        msr.putInt(KvmStructs.KvmMsrs.ENTRIES, MISC_ENABLE);
-        if (call(KvmIoctl.KVM_GET_MSRS, msr) == 1) {
-            msr.putLong(data, msr.getLong(data) | FAST_STRINGS);
-            call(KvmIoctl.KVM_SET_MSRS, msr);
+        UnsafeBuffer misc = MsrList.single(MISC_ENABLE, 0);
+        if (call(KvmIoctl.KVM_GET_MSRS, misc) == 1) {
+            call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MISC_ENABLE, MsrList.firstValue(misc) | FAST_STRINGS));
         }
-        msr.putInt(KvmStructs.KvmMsrs.ENTRIES, MTRR_DEFAULT_TYPE);
-        msr.putLong(data, MTRR_ON | WRITE_BACK);
-        call(KvmIoctl.KVM_SET_MSRS, msr);
+        call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MTRR_DEFAULT_TYPE, MTRR_ON | WRITE_BACK));
+    }
+
+    /**
+     * Sets the register from which the guest learns which mitigations it can skip. KVM may ignore this for a guest whose
+     * CPUID lacks the register. Internal: not part of the supported API.
+     */
+    public void setCapabilities(CpuFeatureSet features) {
+        call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MsrList.ARCH_CAPABILITIES, features.capabilities()));
     }
 
     @Override

@@ -7,6 +7,8 @@ import org.agrona.concurrent.UnsafeBuffer;
  * stops at the first of them. This class skips that MSR and continues.
  */
 final class MsrList {
+    static final int ARCH_CAPABILITIES = 0x10a;
+
     private final KvmVcpu vcpu;
     private final int[] indices;
 
@@ -40,6 +42,19 @@ final class MsrList {
         int done = vcpu.call(KvmIoctl.KVM_GET_MSRS, batch);
         result.putBytes(entry(found), batch, KvmStructs.KvmMsrs.ENTRIES, done * KvmStructs.KvmMsrEntry.SIZE);
         return done;
+    }
+
+    /** Returns a {@code kvm_msrs} with one entry. */
+    static UnsafeBuffer single(int index, long value) {
+        UnsafeBuffer msr = KvmFd.struct(entry(1));
+        msr.putInt(KvmStructs.KvmMsrs.NMSRS, 1);
+        msr.putInt(entry(0), index);
+        msr.putLong(entry(0) + KvmStructs.KvmMsrEntry.DATA, value);
+        return msr;
+    }
+
+    static long firstValue(UnsafeBuffer msrs) {
+        return msrs.getLong(entry(0) + KvmStructs.KvmMsrEntry.DATA);
     }
 
     private static int entry(int n) {

@@ -3,6 +3,7 @@ package dev.stardust.hypervisor.kvm;
 import dev.stardust.hypervisor.kvm.KvmStructs.KvmMsrEntry;
 import dev.stardust.hypervisor.kvm.KvmStructs.KvmMsrs;
 import java.util.Comparator;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.slf4j.Logger;
@@ -26,8 +27,14 @@ final class MsrRestore {
     private static final Logger LOG = LoggerFactory.getLogger(MsrRestore.class);
     private static final int TSC = 0x10;
     private static final int TSC_DEADLINE = 0x6e0;
-    private static final int ARCH_CAPABILITIES = 0x10a;
     private static final int PERF_CAPABILITIES = 0x345;
+
+    /**
+     * KVM gives these a value on some hosts although the guest lacks their feature: TSX_CTRL, the switches of Intel's and
+     * AMD's performance counters, and the TSC ratio of nested guests.
+     */
+    private static final Set<Integer> OF_HIDDEN_FEATURES = Set.of(0x122, 0x38f, 0xc000_0301, 0xc000_0104);
+
     private static final int FIRST_OF_VMX = 0x480;
     private static final int LAST_OF_VMX = 0x491;
 
@@ -83,10 +90,10 @@ final class MsrRestore {
         int index = index(msr, 0);
         long value = msr.getLong(entry(0) + KvmMsrEntry.DATA);
         String name = "MSR 0x" + Integer.toHexString(index) + " = 0x" + Long.toHexString(value);
-        boolean told = index == ARCH_CAPABILITIES
+        boolean told = index == MsrList.ARCH_CAPABILITIES
                 || index == PERF_CAPABILITIES
                 || (index >= FIRST_OF_VMX && index <= LAST_OF_VMX);
-        if (value != 0 && !told) {
+        if (value != 0 && !told && !OF_HIDDEN_FEATURES.contains(index)) {
             boolean known = vcpu.get(msr) == 1;
             if (!known || msr.getLong(entry(0) + KvmMsrEntry.DATA) != value) {
                 throw new KvmException(

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.kvm.KvmVm;
@@ -28,23 +29,20 @@ final class MachineCore implements AutoCloseable {
      * @param base the file with the initial RAM content, or null for zeroed RAM
      * @param layout the vCPUs and the headroom, without devices or added memory
      */
-    record Shape(int memoryMib, Path base, MachineLayout layout, CpuTemplate cpu) {
+    record Shape(int memoryMib, Path base, MachineLayout layout, CpuTemplate cpu, CpuFeatureSet features) {
         Shape(int memoryMib, Path base, int vcpus, CpuTemplate cpu) {
-            this(
-                    memoryMib,
-                    base,
-                    new MachineLayout(vcpus, IntStream.range(0, vcpus).boxed().toList(), 0, List.of(0), Map.of()),
-                    cpu);
+            this(memoryMib, base, fixed(vcpus), cpu, null);
+        }
+
+        private static MachineLayout fixed(int vcpus) {
+            return new MachineLayout(vcpus, IntStream.range(0, vcpus).boxed().toList(), 0, List.of(0), Map.of());
         }
 
         static Shape of(MachineSpec spec) {
-            MachineLayout full = spec.layout();
-            if (full == null) {
-                return new Shape(spec.memoryMib(), spec.base(), spec.vcpus(), spec.cpu());
-            }
+            MachineLayout full = spec.layout() == null ? fixed(spec.vcpus()) : spec.layout();
             MachineLayout bare = new MachineLayout(
                     full.maxCpus(), full.cpus(), full.headroomMib(), Collections.nCopies(full.sockets(), 0), Map.of());
-            return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu());
+            return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu(), spec.features());
         }
     }
 
@@ -64,7 +62,7 @@ final class MachineCore implements AutoCloseable {
         vm.setTssAddress(TSS_ADDRESS, IDENTITY_MAP_ADDRESS);
         slots = new MemorySlots(vm, memory);
         vm.createIrqchip();
-        cpus = new MachineCpus(vm, shape.layout(), shape.cpu(), kvm.supportedCpuid());
+        cpus = new MachineCpus(vm, shape.layout(), shape.cpu(), shape.features(), kvm.supportedCpuid());
     }
 
     /**

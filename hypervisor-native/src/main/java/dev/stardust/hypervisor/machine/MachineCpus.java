@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.Cpuid;
 import dev.stardust.hypervisor.kvm.KvmException;
@@ -34,6 +35,9 @@ final class MachineCpus {
     private final MachineLayout topology;
     private final Cpuid host;
 
+    /** Null if none were assigned to the guest, as in earlier versions. */
+    private final CpuFeatureSet features;
+
     /** The present vCPUs by index. */
     private final SortedMap<Integer, KvmVcpu> vcpus = new TreeMap<>();
 
@@ -44,11 +48,13 @@ final class MachineCpus {
     private int restoredTscKhz;
 
     /** Creates the present vCPUs. They are closed with the VM. */
-    MachineCpus(KvmVm vm, MachineLayout topology, CpuTemplate template, Cpuid host) {
+    MachineCpus(KvmVm vm, MachineLayout topology, CpuTemplate template, CpuFeatureSet features, Cpuid host) {
         this.vm = vm;
         this.topology = topology;
         this.host = host;
-        Cpuid offered = template.applyTo(host);
+        this.features = features;
+        Cpuid model = template.applyTo(host);
+        Cpuid offered = features == null ? model : model.limitedTo(features);
         topology.cpus().forEach(id -> vcpus.put(id, create(id, offered)));
     }
 
@@ -57,6 +63,9 @@ final class MachineCpus {
         Cpuid own = offered.forVcpu(topology.apicId(id), topology.coresPerSocket());
         vcpu.setCpuid(own);
         cpuids.put(id, own);
+        if (features != null) {
+            vcpu.setCapabilities(features);
+        }
         vcpu.keepTscKhz(restoredTscKhz);
         initAsFirmware(vcpu);
         return vcpu;
@@ -119,8 +128,13 @@ final class MachineCpus {
      * @throws MachineException if this host's CPU lacks one of their features
      */
     void restoreCpuids(StateReader in) {
+        CpuFeatureSet offered = host.features();
         for (int id : vcpus.keySet()) {
-            Cpuid saved = MachineStates.cpuid(in, id, host);
+            Cpuid saved = MachineStates.cpuid(in, id);
+            CpuFeatureSet missing = saved.features().missingOn(offered);
+            if (!missing.isEmpty() && (features != null || saved.missingOn(host) != null)) {
+                throw MachineException.missingCpuFeatures(missing.summary());
+            }
             vcpus.get(id).setCpuid(saved);
             cpuids.put(id, saved);
         }

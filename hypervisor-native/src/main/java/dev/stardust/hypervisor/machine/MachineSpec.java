@@ -1,6 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import java.nio.file.Path;
@@ -20,6 +21,7 @@ import java.util.List;
  * @param console the Unix socket for interactive access to the serial port, or null for none
  * @param disks the disks in order
  * @param layout the current hotplug state, or null if the hardware is fixed
+ * @param features the CPU features that the guest may see, or null for all that {@code cpu} has on this host
  */
 public record MachineSpec(
         String name,
@@ -31,9 +33,25 @@ public record MachineSpec(
         Path serialLog,
         Path console,
         List<Disk> disks,
-        MachineLayout layout) {
+        MachineLayout layout,
+        CpuFeatureSet features) {
     public MachineSpec {
         disks = List.copyOf(disks);
+    }
+
+    /** Creates a spec with all features of its CPU model. */
+    public MachineSpec(
+            String name,
+            int memoryMib,
+            int vcpus,
+            CpuTemplate cpu,
+            BootSpec boot,
+            Path base,
+            Path serialLog,
+            Path console,
+            List<Disk> disks,
+            MachineLayout layout) {
+        this(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, layout, null);
     }
 
     /** Creates a spec with fixed hardware. */
@@ -52,7 +70,7 @@ public record MachineSpec(
 
     /** Returns a copy with the given hotplug state. */
     public MachineSpec withLayout(MachineLayout other) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, other);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, other, features);
     }
 
     /** Returns the size of the RAM's mapping: the boot RAM and the virtio-mem regions. */
@@ -67,27 +85,33 @@ public record MachineSpec(
 
     /** Returns a copy with the given vCPU count and CPU model. */
     public MachineSpec withCpus(int count, CpuTemplate template) {
-        return new MachineSpec(name, memoryMib, count, template, boot, base, serialLog, console, disks, layout);
+        return new MachineSpec(
+                name, memoryMib, count, template, boot, base, serialLog, console, disks, layout, features);
+    }
+
+    /** Returns a copy that is limited to these CPU features. Internal: not part of the supported API. */
+    public MachineSpec withFeatures(CpuFeatureSet limit) {
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, layout, limit);
     }
 
     /** Returns a copy with the given boot configuration. */
     public MachineSpec withBoot(BootSpec start) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, start, base, serialLog, console, disks, layout);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, start, base, serialLog, console, disks, layout, features);
     }
 
     /** Returns a copy whose RAM starts from the given base file. */
     public MachineSpec withBase(Path file) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, file, serialLog, console, disks, layout);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, file, serialLog, console, disks, layout, features);
     }
 
     /** Returns a copy with the given console socket. */
     public MachineSpec withConsole(Path socket) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, socket, disks, layout);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, socket, disks, layout, features);
     }
 
     /** Returns a copy with the given disks. */
     public MachineSpec withDisks(List<Disk> list) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, list, layout);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, list, layout, features);
     }
 
     /**

@@ -90,28 +90,21 @@ final class MachineStates {
         for (Part part : Part.values()) {
             vcpu.set(part.set, nativeCopy(in.section(part.section, id)));
         }
-        vcpu.setMsrs(msrs(in.section(StateSection.MSRS, id)));
+        try {
+            vcpu.setMsrs(msrs(in.section(StateSection.MSRS, id)));
+        } catch (KvmException e) {
+            throw e.errno() == 0 ? MachineException.incompatibleCpu(e.getMessage()) : e;
+        }
         vcpu.set(KvmIoctl.KVM_SET_VCPU_EVENTS, nativeCopy(in.section(StateSection.VCPU_EVENTS, id)));
     }
 
-    /**
-     * Reads the CPUID leaves of a saved vCPU.
-     *
-     * @throws MachineException if this host's CPU lacks one of their features
-     */
-    static Cpuid cpuid(StateReader in, int id, Cpuid host) {
-        Cpuid saved;
+    /** Reads the CPUID leaves of a saved vCPU. */
+    static Cpuid cpuid(StateReader in, int id) {
         try {
-            saved = Cpuid.copyOf(in.section(StateSection.CPUID, id));
+            return Cpuid.copyOf(in.section(StateSection.CPUID, id));
         } catch (KvmException e) {
             throw new MachineException("the saved machine state has " + e.getMessage(), e);
         }
-        String missing = saved.missingOn(host);
-        if (missing != null) {
-            throw new MachineException("this host's CPU lacks features that the saved guest uses: " + missing
-                    + ". Restore the VM on a host whose CPU is at least as new as the original host's");
-        }
-        return saved;
     }
 
     private static UnsafeBuffer msrs(DirectBuffer section) {

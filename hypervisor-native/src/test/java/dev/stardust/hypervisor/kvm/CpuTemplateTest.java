@@ -48,18 +48,13 @@ class CpuTemplateTest {
 
     @Test
     void hostTemplateKeepsHostFeatures() {
-        Cpuid nested = ICE_LAKE.map(leaf -> switch (leaf.function()) {
-            case 1 -> leaf.with(leaf.eax(), leaf.ebx(), leaf.ecx() | 1 << 5, leaf.edx());
-            case 0x8000_0001 -> leaf.with(leaf.eax(), leaf.ebx(), leaf.ecx() | 1 << 2, leaf.edx());
-            default -> leaf;
-        });
-        Cpuid plain = ICE_LAKE.map(leaf -> switch (leaf.function()) {
-            case 1 -> leaf.masked(-1, -1, ~(1 << 5), -1);
-            case 0x8000_0001 -> leaf.masked(-1, -1, ~(1 << 2), -1);
-            case 0x8000_0007 -> leaf.masked(-1, -1, -1, ~(1 << 8));
-            default -> leaf;
-        });
-        assertEquals(plain.leaves(), CpuTemplate.HOST.applyTo(nested).leaves(), "all but VMX, SVM and invariant TSC");
+        Cpuid guest = CpuTemplate.HOST.applyTo(ICE_LAKE);
+        assertEquals(CpuidLeaf.of(1, 0x606a6, 0x800, 0xf7fa_3203, 0x1f8b_fbff), guest.leaf(1, 0), "all but VMX");
+        assertEquals(indexed(7, 0, 1, 0xf1bf_27ab, 0x1a40_1f46, 0xac00_0410), guest.leaf(7, 0));
+        assertEquals(ICE_LAKE.leaf(7, 1), guest.leaf(7, 1));
+        assertEquals(ICE_LAKE.leaf(0xd, 5), guest.leaf(0xd, 5));
+        assertEquals(ICE_LAKE.leaf(0x4000_0001, 0), guest.leaf(0x4000_0001, 0));
+        assertEquals(ICE_LAKE.leaf(0x8000_0001, 0), guest.leaf(0x8000_0001, 0));
     }
 
     @ParameterizedTest

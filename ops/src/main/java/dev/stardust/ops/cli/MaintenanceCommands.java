@@ -144,7 +144,7 @@ final class MaintenanceCommands {
                                 + " and dedup-rate is its limit per host in MiB/s."
                                 + " overcommit (on, off) places VMs by their measured memory use."
                                 + " ksm (on, off) merges equal memory pages of VMs that start afterwards."
-                                + " cpu-baseline is the default CPU model of new VMs."
+                                + " cpu-baseline (host, cluster, x86-64-v2, x86-64-v3) is the default CPU model."
                                 + " cpu-ratio (a number, off) limits the vCPUs for each CPU of a host."
                                 + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host."
                                 + " network-subnet is the address range of all cluster networks."

@@ -10,6 +10,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -69,7 +70,8 @@ public record ClusterStatus(Supplier<Member> node) {
                         .orElse(null),
                 picture.full().stream().map(picture::hostName).sorted().toList(),
                 switching(member, picture),
-                losses(picture, member.registry().voters()));
+                losses(picture, member.registry().voters()),
+                CpuBaseline.difference(picture).orElse(null));
     }
 
     private static List<Nodes.Loss> losses(Picture picture, List<String> voters) {

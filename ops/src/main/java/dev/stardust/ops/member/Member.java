@@ -225,7 +225,9 @@ public final class Member implements AutoCloseable {
                 HostSystem.IS_LINUX ? null : HostSystem.HERE.name().toLowerCase(Locale.ROOT),
                 ContainerSupport.problem().orElse(null),
                 ContainerSupport.warning().orElse(null),
-                ClusterNetwork.problem().orElse(null));
+                ClusterNetwork.problem().orElse(null),
+                hypervisors.cpuFeatures(),
+                null);
     }
 
     private void releaseLease() throws InterruptedException {

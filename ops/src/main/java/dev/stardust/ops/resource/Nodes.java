@@ -254,6 +254,7 @@ public final class Nodes {
      * @param tls whether the responding node has the cluster's certificate authority
      * @param switching the hosts that still accept plain text during a switch to TLS; else missing
      * @param losses whether the VMs that can fail over would survive the loss of a host, and of a zone if there are any; missing from an older node
+     * @param cpuDifference a difference between the hosts' CPUs that {@code cpu-baseline} would hide; else missing
      */
     public record Cluster(
             String uuid,
@@ -272,7 +273,48 @@ public final class Nodes {
             SingleCopies singleCopies,
             List<String> full,
             List<Switching> switching,
-            List<Loss> losses) {
+            List<Loss> losses,
+            String cpuDifference) {
+        /** Creates the response of a version that does not compare CPUs. */
+        public Cluster(
+                String uuid,
+                String leader,
+                long term,
+                int hosts,
+                int alive,
+                int vms,
+                int images,
+                long chunks,
+                long storedBytes,
+                Long ringEpoch,
+                Integer replication,
+                List<Copying> copying,
+                Boolean tls,
+                SingleCopies singleCopies,
+                List<String> full,
+                List<Switching> switching,
+                List<Loss> losses) {
+            this(
+                    uuid,
+                    leader,
+                    term,
+                    hosts,
+                    alive,
+                    vms,
+                    images,
+                    chunks,
+                    storedBytes,
+                    ringEpoch,
+                    replication,
+                    copying,
+                    tls,
+                    singleCopies,
+                    full,
+                    switching,
+                    losses,
+                    null);
+        }
+
         /** Creates the response of a version that does not report the reserve. */
         public Cluster(
                 String uuid,

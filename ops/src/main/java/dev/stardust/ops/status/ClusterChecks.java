@@ -2,6 +2,7 @@ package dev.stardust.ops.status;
 
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.vm.catalog.CpuBaseline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -42,6 +43,9 @@ public final class ClusterChecks {
             findings.add(Finding.warning("certificates", "the switch to TLS is unfinished", "stardust cluster secure"));
         }
         findings.add(copies(cluster));
+        if (cluster.cpuDifference() != null) {
+            findings.add(Finding.warning("cpus", cluster.cpuDifference(), CpuBaseline.SET_CLUSTER));
+        }
         if (cluster.hosts() > 1 && cluster.losses() != null) {
             cluster.losses()
                     .forEach(loss -> findings.add(

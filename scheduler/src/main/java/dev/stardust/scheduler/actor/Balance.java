@@ -265,7 +265,7 @@ public record Balance(HostDesk hosts) {
                                         .map(mib -> (long) mib << 20)
                                         .orElseGet(devices::memoryBytes);
                         return new Candidate(
-                                Demand.leaving(picture, vm, view.hypervisorName()),
+                                Demand.leaving(picture, vm, "").migrating(picture, view),
                                 host,
                                 bytes,
                                 choice.settledMs() > 0 && Rebalancer.hasMovedRecently(picture, name),

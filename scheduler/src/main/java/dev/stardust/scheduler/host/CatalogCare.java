@@ -4,6 +4,7 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.Care;
 import dev.stardust.vm.actor.StopCause;
@@ -14,6 +15,7 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ContainerRules;
+import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -97,6 +99,11 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         }
         InetAddress address = InetAddress.getByName(source.get().address().host());
         return !address.isLoopbackAddress() && NetworkInterface.getByInetAddress(address) == null;
+    }
+
+    @Override
+    public CpuFeatureSet cpuBaseline(CpuFeatureSet own) {
+        return CpuBaseline.limit(own, catalog.now());
     }
 
     @Override

@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.CpuFit;
 import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -11,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 
 /**
@@ -26,6 +29,7 @@ import java.util.function.ToIntFunction;
  * @param shunned the ids of hosts that still hold an earlier VM of the same name
  * @param unfitOn by host id, why the host cannot run the VM
  * @param cpus the additional vCPUs and CPU load
+ * @param resumesOn by host id, whether the host could resume the VM's saved memory; other hosts are the last choice
  */
 public record Demand(
         String vm,
@@ -38,12 +42,29 @@ public record Demand(
         Map<String, Double> liking,
         Set<String> shunned,
         Function<String, Optional<String>> unfitOn,
-        CpuNeed cpus) {
+        CpuNeed cpus,
+        Predicate<String> resumesOn) {
     /** The bonus for the host of the VM named by {@code with}. It outweighs any difference in load. */
     static final double BESIDE = 2;
 
     public Demand {
         volumes = Set.copyOf(volumes);
+    }
+
+    /** Creates the demand of a VM without saved memory. */
+    public Demand(
+            String vm,
+            ToIntFunction<String> mibOn,
+            String host,
+            String hypervisor,
+            String group,
+            Set<String> volumes,
+            Rules rules,
+            Map<String, Double> liking,
+            Set<String> shunned,
+            Function<String, Optional<String>> unfitOn,
+            CpuNeed cpus) {
+        this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, unfitOn, cpus, any -> true);
     }
 
     /** Creates a demand that needs no vCPUs. */
@@ -98,7 +119,8 @@ public record Demand(
                 other == null ? Map.of() : Map.of(other.host(), BESIDE),
                 LeftBehind.hostsOf(picture, name),
                 host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)),
-                CpuNeed.of(picture, vm));
+                CpuNeed.of(picture, vm),
+                CpuFit.refusalsOfSaved(picture, vm.spec()).andThen(Optional::isEmpty)::apply);
     }
 
     /**
@@ -120,19 +142,39 @@ public record Demand(
                 any.liking,
                 any.shunned,
                 any.unfitOn,
-                any.cpus);
+                any.cpus,
+                any.resumesOn);
+    }
+
+    /** Returns a copy for the live migration of a guest with this status. Internal: not part of the supported API. */
+    public Demand migrating(Picture picture, VmView guest) {
+        Function<String, Optional<String>> refusals =
+                CpuFit.refusals(picture, picture.vms().get(vm).spec(), guest.cpuFeatures());
+        return new Demand(
+                vm,
+                mibOn,
+                host,
+                guest.hypervisorName(),
+                group,
+                volumes,
+                rules,
+                liking,
+                shunned,
+                id -> unfitOn.apply(id).or(() -> refusals.apply(id)),
+                cpus);
     }
 
     /** Returns a copy that requires the named host, if any, and the host of these volumes. */
     public Demand bound(String hostName, Set<String> itsVolumes) {
-        return new Demand(vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned, unfitOn, cpus);
+        return new Demand(
+                vm, mibOn, hostName, hypervisor, group, itsVolumes, rules, liking, shunned, unfitOn, cpus, resumesOn);
     }
 
     /** Returns a copy with additional host bonuses. */
     public Demand liking(Map<String, Double> more) {
         Map<String, Double> all = new HashMap<>(more);
         liking.forEach((id, share) -> all.merge(id, share, Math::max));
-        return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned, unfitOn, cpus);
+        return new Demand(vm, mibOn, host, hypervisor, group, volumes, rules, all, shunned, unfitOn, cpus, resumesOn);
     }
 
     /**

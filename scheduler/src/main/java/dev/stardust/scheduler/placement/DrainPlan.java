@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.CpuFit;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -24,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -244,11 +246,14 @@ public final class DrainPlan {
         if (view == null) {
             return MovePlan.Restart.IF_NEEDED;
         }
+        Function<String, Optional<String>> refusals =
+                CpuFit.refusals(picture, picture.vms().get(view.name()).spec(), view.cpuFeatures());
         boolean cannotMigrate =
                 (drain.mustRestart() != null && drain.mustRestart().contains(view.name()))
                         || hosts.stream()
                                 .noneMatch(other -> other.closed().isEmpty()
-                                        && other.hypervisors().contains(view.hypervisorName()));
+                                        && other.hypervisors().contains(view.hypervisorName())
+                                        && refusals.apply(other.id()).isEmpty());
         return cannotMigrate && mayRestart(view.name()) ? MovePlan.Restart.ALWAYS : MovePlan.Restart.IF_NEEDED;
     }
 

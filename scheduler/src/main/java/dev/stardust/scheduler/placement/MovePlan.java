@@ -114,12 +114,7 @@ public record MovePlan(
                 hosts,
                 group.stream()
                         .map(member -> live.contains(member)
-                                ? Demand.of(
-                                        picture,
-                                        picture.vms().get(member),
-                                        views.containsKey(member)
-                                                ? views.get(member).hypervisorName()
-                                                : "")
+                                ? demandToMigrate(picture, member, views.get(member))
                                 : demandToBoot(picture, member))
                         .toList());
         for (String member : group) {
@@ -170,7 +165,7 @@ public record MovePlan(
         return toCopy.isEmpty() ? Optional.empty() : Optional.of(OfflineMove.copyOf(picture, toCopy, target, why));
     }
 
-    /** Fails with REFUSED if a move of several steps could not finish on this host. The scheduler checks each step too. */
+    /** Fails with REFUSED if the move could not finish on this host. The scheduler checks each step too. */
     public void requireTarget(Picture picture, String target) {
         if (!demand.host().isEmpty() && !demand.host().equals(picture.hostName(target))) {
             throw refused(
@@ -178,10 +173,13 @@ public record MovePlan(
                     "an unfinished move has taken its volumes, or VMs that share them, to " + demand.host()
                             + ". Run 'stardust migrate " + vms.get(0) + " --to " + demand.host() + "' first");
         }
-        if (!live.isEmpty()
-                && (vms.size() > 1 || offlineStep(picture, target, null).isPresent())) {
+        if (!live.isEmpty()) {
             HostView host = HostView.find(HostView.of(picture), target);
-            requireNoObstacle(host, host.obstacle(demand));
+            boolean severalSteps =
+                    vms.size() > 1 || offlineStep(picture, target, null).isPresent();
+            requireNoObstacle(
+                    host,
+                    severalSteps ? host.obstacle(demand) : demand.unfitOn().apply(target));
         }
     }
 
@@ -276,6 +274,11 @@ public record MovePlan(
     /** Returns one demand for running VMs that may leave their host together. They count in no spread group. */
     public static Demand leavingTogether(List<HostView> hosts, List<Demand> each) {
         return each.size() == 1 ? each.get(0) : together(hosts, each, "");
+    }
+
+    private static Demand demandToMigrate(Picture picture, String vm, VmView view) {
+        Demand demand = Demand.of(picture, picture.vms().get(vm), "");
+        return view == null ? demand : demand.migrating(picture, view);
     }
 
     private static Demand demandToBoot(Picture picture, String vm) {

@@ -21,9 +21,11 @@ public final class Placer {
     private static final int ENOUGH = 32;
 
     /** A host that fits, with the numbers of the group's VMs in its zone and on it, and of the preferred labels that it lacks. */
-    private record Candidate(HostView host, int inZone, int members, int lacking, double freeShare) {}
+    private record Candidate(
+            HostView host, boolean losesMemory, int inZone, int members, int lacking, double freeShare) {}
 
-    private static final Comparator<Candidate> BEST_FIRST = Comparator.comparingInt(Candidate::inZone)
+    private static final Comparator<Candidate> BEST_FIRST = Comparator.comparing(Candidate::losesMemory)
+            .thenComparingInt(Candidate::inZone)
             .thenComparingInt(Candidate::members)
             .thenComparingInt(Candidate::lacking)
             .thenComparingDouble(candidate -> -candidate.freeShare())
@@ -104,7 +106,8 @@ public final class Placer {
                 Candidate candidate = rate(host, demand);
                 fitting.add(candidate);
                 int flaws = candidate.inZone() + candidate.members() + candidate.lacking();
-                flawless += flaws == 0 && !host.cpus().isOverloaded() ? 1 : 0;
+                flawless +=
+                        flaws == 0 && !candidate.losesMemory() && !host.cpus().isOverloaded() ? 1 : 0;
             }
         }
         return fitting;
@@ -113,6 +116,7 @@ public final class Placer {
     private Candidate rate(HostView host, Demand demand) {
         return new Candidate(
                 host,
+                !demand.resumesOn().test(host.id()),
                 zones.beside(host, demand.group()),
                 host.members(demand.group()),
                 host.lacks(demand.rules().prefer()),

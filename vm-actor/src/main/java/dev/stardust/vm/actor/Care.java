@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -78,6 +79,11 @@ public interface Care {
     /** Returns whether all hosts can run VMs that have headroom for hotplug. */
     default boolean allowsHotplug() {
         return true;
+    }
+
+    /** Returns those of the host's CPU features that a booting guest gets. Internal: not part of the supported API. */
+    default CpuFeatureSet cpuBaseline(CpuFeatureSet host) {
+        return host;
     }
 
     /** Returns whether the host is overcommitted, so that new guests need a balloon. */

@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.vm.catalog.MemoryCost;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.host.Driver;
 import dev.stardust.vm.start.BlockingTasks.Step;
@@ -15,7 +16,9 @@ record DriverHook(HostServices host) implements VmHook {
     @Override
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) {
         host.history.starting(vm.spec());
-        return vm;
+        return StartSource.of(vm.spec()).isColdBoot()
+                ? vm.withSpec(host.cpus.assign(vm.spec(), host.hypervisors.describe(vm.spec()), host.care::cpuBaseline))
+                : vm;
     }
 
     @Override

@@ -19,6 +19,7 @@ import dev.stardust.vm.start.HypervisorChoice;
 import dev.stardust.vm.start.HypervisorHistory;
 import dev.stardust.vm.start.LazyMemoryLoader;
 import dev.stardust.vm.start.MachineRequests;
+import dev.stardust.vm.start.OfferedCpus;
 import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.start.SpareLinks;
@@ -69,6 +70,7 @@ public final class HostServices implements SpareMachines.Host {
     final BlockingTasks blocking;
     final Workers workers;
     final HypervisorHistory history;
+    final OfferedCpus cpus;
     final HypervisorChoice hypervisors;
     final HostDisks disks;
     final VmNetworks networks;
@@ -103,6 +105,7 @@ public final class HostServices implements SpareMachines.Host {
         this.boots = boots;
         records = new VmRecords(DataLayout.records(data));
         blocking = new BlockingTasks(executor);
+        cpus = OfferedCpus.find(found.kvm(), found.qemu());
         history = new HypervisorHistory(data, found.choice());
         hypervisors = history.choice();
         disks = vmDisks.disks();

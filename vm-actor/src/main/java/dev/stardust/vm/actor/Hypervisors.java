@@ -7,6 +7,7 @@ import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.start.OfferedCpus;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,6 +49,11 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
         return qemu.accelerator() == Accelerator.KVM
                 ? Map.of(Hypervisor.KVM, levels, Hypervisor.QEMU, levels)
                 : Map.of(Hypervisor.KVM, levels);
+    }
+
+    /** Returns the CPU features of each hypervisor, for the cluster state. Internal: not part of the supported API. */
+    public List<String> cpuFeatures() {
+        return OfferedCpus.find(kvm, qemu).sets().stream().map(String::valueOf).toList();
     }
 
     /** Returns the usable hypervisors, for the cluster state. */

@@ -188,6 +188,11 @@ record LifecycleOperations(VmContext vm) {
                             + ": it is migrating. Try again when the migration has finished"));
             return;
         }
+        if (vm.state() == VmState.SLEEPING && (button || hasAgent())) {
+            // The guest cannot resume on this host.
+            stop(false, request.cause(), request.replyTo()::tell);
+            return;
+        }
         if (button && machine == null) {
             request.replyTo()
                     .tell(vm.conflict("cannot press the power button of VM " + vm.name + ": it is not running"));

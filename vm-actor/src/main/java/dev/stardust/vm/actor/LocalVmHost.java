@@ -183,7 +183,12 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public ResolvedSpec made(ResolvedSpec spec) {
-        return networked(spec).on(services.hypervisors.choose(spec));
+        return services.cpus.current(networked(spec)).on(services.hypervisors.choose(spec));
+    }
+
+    @Override
+    public String cpuFeatures(ResolvedSpec spec) {
+        return services.cpus.current(spec).cpus().features();
     }
 
     @Override

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.SleepRequest.Reason;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -17,7 +18,10 @@ record SleepOperations(VmContext vm) {
         NOTHING,
         /** A sleeping VM wakes first. A VM that a user has paused refuses the operation. */
         RUNNING,
-        /** The guest resumes in order to shut down. If it cannot, the operation fails: its memory may hold unwritten data. */
+        /**
+         * The guest resumes in order to shut down. If it cannot, the operation fails: its memory may hold unwritten
+         * data. If the host's CPU no longer fits the guest, no retry can help, and the operation runs without it.
+         */
         SHUTDOWN
     }
 
@@ -76,10 +80,12 @@ record SleepOperations(VmContext vm) {
 
     /** Makes an operation resume the guest first, if the VM is suspended when its turn comes. */
     Operation withGuest(Operation operation, Supplier<Need> need) {
-        return operation.after(() -> vm.state().isSuspended() ? resumeFor(operation, need.get()) : null);
+        AtomicBoolean resumable = new AtomicBoolean(true);
+        return operation.after(
+                () -> vm.state().isSuspended() && resumable.get() ? resumeFor(operation, need.get(), resumable) : null);
     }
 
-    private Operation resumeFor(Operation waiting, Need need) {
+    private Operation resumeFor(Operation waiting, Need need, AtomicBoolean resumable) {
         Consumer<VmReply> reply = result -> {
             if (!result.ok()) {
                 vm.queue.refuse(waiting, vm.conflict(result.message()));
@@ -90,8 +96,10 @@ record SleepOperations(VmContext vm) {
         if (need == Need.NOTHING) {
             return null;
         }
-        if (need == Need.SHUTDOWN && vm.state() == VmState.PAUSED) {
-            return operation(OperationKind.WAKE, UNPAUSE, SleepSequence::unpause, reply);
+        if (need == Need.SHUTDOWN) {
+            return vm.state() == VmState.PAUSED
+                    ? operation(OperationKind.WAKE, UNPAUSE, SleepSequence::unpause, reply)
+                    : operation(OperationKind.WAKE, WAKE, steps -> resumable.set(steps.wakeToShutDown()), reply);
         }
         return vm.transitions.view(null).pausedByUser()
                 ? Operation.instant(

@@ -11,6 +11,7 @@ import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.sleep.Hibernation;
 import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -151,6 +152,26 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         }
     }
 
+    /** Wakes a VM for its shutdown. Returns false if this host can never resume it, so that it must stop without one. */
+    boolean wakeToShutDown() throws IOException {
+        try {
+            wake();
+            return true;
+        } catch (IOException e) {
+            if (!isIncompatibleCpu(e)) {
+                throw e;
+            }
+            LOG.warn("VM {} stops without a shutdown: {}", name, Causes.text(e.getCause()));
+            return false;
+        }
+    }
+
+    private static boolean isIncompatibleCpu(Throwable failure) {
+        return failure != null
+                && ((failure instanceof WorkerException e && e.code() == WorkerException.Code.INCOMPATIBLE_CPU)
+                        || isIncompatibleCpu(failure.getCause()));
+    }
+
     private IOException notWoken(VmRecord vm, Exception cause) {
         String why = Causes.text(cause) + ". " + wakeAdvice(cause);
         host.hooks().wakeFailed(name, guests, why);
@@ -165,6 +186,9 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
     private String wakeAdvice(Exception cause) {
         if (!hibernation().image(name).isValid()) {
             return "Its saved memory is lost. Run 'stardust start " + name + "' to boot it from its disks";
+        }
+        if (isIncompatibleCpu(cause)) {
+            return "To discard its saved memory and boot it from its disks, run 'stardust restart " + name + "'";
         }
         return Causes.of(cause) instanceof StateRefusedException
                 ? "Try again. If its saved memory is still rejected, discard it with 'stardust kill " + name + "'"

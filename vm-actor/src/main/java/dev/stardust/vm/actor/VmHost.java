@@ -131,4 +131,9 @@ public interface VmHost {
     default CompletionStage<Optional<String>> saveMemory(String vm) {
         return CompletableFuture.completedStage(Optional.empty());
     }
+
+    /** Returns the CPU features that a VM's guest has seen, or null if unknown. Internal: not part of the supported API. */
+    default String cpuFeatures(ResolvedSpec spec) {
+        return spec.cpus().features();
+    }
 }

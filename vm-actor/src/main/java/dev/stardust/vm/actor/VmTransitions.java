@@ -506,6 +506,7 @@ final class VmTransitions {
     VmView view(String operation) {
         String hypervisor =
                 machine.current() == null && state != VmState.SLEEPING ? "" : host.hypervisor(record.spec());
-        return restarts.view(record, state, sinceMs, machine.current(), hypervisor, operation);
+        return restarts.view(record, state, sinceMs, machine.current(), hypervisor, operation)
+                .withCpuFeatures(hypervisor.isEmpty() ? null : host.cpuFeatures(record.spec()));
     }
 }

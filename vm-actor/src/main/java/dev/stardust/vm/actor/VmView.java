@@ -18,6 +18,7 @@ import java.util.Arrays;
  * @param id the VM's id; null if it has none, or an older node reports it
  * @param reasonCode the code of {@code reason}
  * @param operation what is being done to the VM, such as "migrating to node-2, 40%"; null if nothing is
+ * @param cpuFeatures the CPU features that the guest has seen; null if there is no guest, or an older version booted it
  */
 public record VmView(
         String name,
@@ -34,12 +35,49 @@ public record VmView(
         int restarts,
         String id,
         ReasonCode reasonCode,
-        @JsonInclude(JsonInclude.Include.NON_NULL) String operation) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String operation,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String cpuFeatures) {
     public VmView {
         // An older node omits these fields.
         guest = guest == null ? GuestView.NONE : guest;
         hypervisor = hypervisor == null ? "" : hypervisor;
         reasonCode = reasonCode == null ? LegacyReasons.code(reason) : reasonCode;
+    }
+
+    /** Creates a view without CPU features. */
+    public VmView(
+            String name,
+            String state,
+            String reason,
+            long epoch,
+            long sinceMs,
+            String worker,
+            long workerPid,
+            String hypervisor,
+            GuestView guest,
+            Integer exitCode,
+            boolean toRun,
+            int restarts,
+            String id,
+            ReasonCode reasonCode,
+            String operation) {
+        this(
+                name,
+                state,
+                reason,
+                epoch,
+                sinceMs,
+                worker,
+                workerPid,
+                hypervisor,
+                guest,
+                exitCode,
+                toRun,
+                restarts,
+                id,
+                reasonCode,
+                operation,
+                null);
     }
 
     /** Creates a view without an id. */
@@ -128,6 +166,15 @@ public record VmView(
     }
 
     VmView with(GuestView known) {
+        return copy(known, cpuFeatures);
+    }
+
+    /** Returns a copy with the guest's CPU features. Internal: not part of the supported API. */
+    public VmView withCpuFeatures(String features) {
+        return copy(guest, features);
+    }
+
+    private VmView copy(GuestView known, String features) {
         return new VmView(
                 name,
                 state,
@@ -143,6 +190,7 @@ public record VmView(
                 restarts,
                 id,
                 reasonCode,
-                operation);
+                operation,
+                features);
     }
 }

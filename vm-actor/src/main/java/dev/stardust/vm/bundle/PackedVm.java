@@ -227,7 +227,7 @@ public record PackedVm(
         return ResolvedSpec.builder()
                 .name(vm.name())
                 .memoryMib(vm.memoryMib())
-                .cpus(vm.cpus())
+                .cpus(disksAlone ? vm.cpus().asWanted() : vm.cpus())
                 .boot(vm.boot())
                 .disks(vm.disks().stream()
                         .map(disk -> disk.now(disk.manifest()))

@@ -5,7 +5,6 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.LeaseLength;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.hypervisor.kvm.CpuTemplate;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -24,8 +23,8 @@ public enum ClusterSetting {
     COLLECT_AFTER(1200),
     /** Seconds that a voter must be dead before a non-voting node replaces it. */
     VOTER_AFTER(600),
-    /** The CPU level of new VMs that do not specify one. */
-    CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels())),
+    /** The CPU features of VMs that do not specify a level; see {@link CpuBaseline}. */
+    CPU_BASELINE("host", String.join("|", CpuBaseline.values()), "one of " + String.join(", ", CpuBaseline.values())),
     /** The vCPUs that a host may have for each of its CPUs. */
     CPU_RATIO(
             "off",
@@ -112,6 +111,7 @@ public enum ClusterSetting {
                 ? 0
                 : switch (this) {
                     case OVERCOMMIT, KSM -> HostEntry.DENSITY_LEVEL;
+                    case CPU_BASELINE -> value.equals(CpuBaseline.CLUSTER) ? HostEntry.HARDWARE_LEVEL : 0;
                     case CPU_RATIO -> HostEntry.CPU_LOAD_LEVEL;
                     case REBALANCE -> value.equals("pack") ? HostEntry.CPU_LOAD_LEVEL : 0;
                     case LEASE, COPIES, RESERVE -> HostEntry.RESILIENCE_LEVEL;

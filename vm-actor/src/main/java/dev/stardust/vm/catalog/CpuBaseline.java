@@ -1,17 +1,30 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.VmSpec;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Applies the cluster's {@code cpu-baseline} setting to new VMs, so that they can migrate between hosts with different
  * CPUs.
  */
 public final class CpuBaseline {
+    /** The value that gives guests the features which the hosts have in common. */
+    static final String CLUSTER = "cluster";
+
+    /** The command that selects {@link #CLUSTER}. Internal: not part of the supported API. */
+    public static final String SET_CLUSTER = "stardust cluster set cpu-baseline " + CLUSTER;
+
     private CpuBaseline() {}
+
+    static List<String> values() {
+        return Stream.concat(CpuTemplate.labels().stream(), Stream.of(CLUSTER)).toList();
+    }
 
     /**
      * Returns the spec with the baseline applied. An existing VM with the host CPU model, or a VM from a base, keeps
@@ -25,7 +38,7 @@ public final class CpuBaseline {
             return vm;
         }
         CpuTemplate level =
-                CpuTemplate.labelled(ClusterSetting.CPU_BASELINE.in(picture)).orElseThrow();
+                CpuTemplate.labelled(ClusterSetting.CPU_BASELINE.in(picture)).orElse(CpuTemplate.HOST);
         return vm.with(new Cpus(vm.cpus().count(), level));
     }
 
@@ -41,5 +54,45 @@ public final class CpuBaseline {
                 ? Optional.empty()
                 : Optional.of("CPU level " + level + " is not supported on " + String.join(", ", lacking)
                         + ": VMs with this level will not be placed there. Set a lower level to use all hosts");
+    }
+
+    /**
+     * Returns those of a host's features that a guest with {@code cpu: host} gets when it boots. They are no part of
+     * the VM's configuration, so a change of the hosts restarts no VM. Internal: not part of the supported API.
+     */
+    public static CpuFeatureSet limit(CpuFeatureSet host, Picture picture) {
+        return ClusterSetting.CPU_BASELINE.in(picture).equals(CLUSTER) ? common(host, offeredIn(picture)) : host;
+    }
+
+    /** Hosts that are down count, because they may return. No guest can move to another vendor's CPU. */
+    private static CpuFeatureSet common(CpuFeatureSet host, List<CpuFeatureSet> all) {
+        return all.stream().filter(host::isLike).reduce(host.allowed(), CpuFeatureSet::commonWith);
+    }
+
+    private static List<CpuFeatureSet> offeredIn(Picture picture) {
+        return picture.hosts().values().stream()
+                .flatMap(host -> host.cpuFeatures().stream())
+                .distinct()
+                .map(CpuFeatureSet::parse)
+                .toList();
+    }
+
+    /**
+     * Describes a difference between the hosts' CPUs that limits migrations, and that {@link #SET_CLUSTER} would hide.
+     * Internal: not part of the supported API.
+     */
+    public static Optional<String> difference(Picture picture) {
+        if (!ClusterSetting.CPU_BASELINE.in(picture).equals(CpuTemplate.HOST.label())) {
+            return Optional.empty();
+        }
+        List<CpuFeatureSet> all = offeredIn(picture);
+        return picture.hosts().values().stream()
+                .sorted(Comparator.comparing(HostEntry::name))
+                .flatMap(host -> CpuFit.offeredBy(host).stream()
+                        .flatMap(own -> all.stream().filter(own::isLike).map(other -> other.missingOn(own)))
+                        .filter(missing -> !missing.isEmpty())
+                        .map(missing -> host.name() + " lacks CPU features that other hosts have (" + missing.summary()
+                                + "), so their VMs cannot migrate to it"))
+                .findFirst();
     }
 }

@@ -30,6 +30,8 @@ import java.util.stream.Stream;
  * @param containerProblem why the host cannot run containers; null if it can, and older versions omit it
  * @param containerWarning which limits the host cannot enforce on containers, or null
  * @param networkProblem why the host cannot join the cluster network; null if it can, and older versions omit it
+ * @param cpuFeatures the text of a {@code CpuFeatureSet} for each hypervisor; older versions omit it
+ * @param vmmProblem why the host does not run Linux on Stardust's VMM although its KVM could, or null
  */
 public record HostEntry(
         String name,
@@ -46,7 +48,9 @@ public record HostEntry(
         String system,
         String containerProblem,
         String containerWarning,
-        String networkProblem) {
+        String networkProblem,
+        List<String> cpuFeatures,
+        String vmmProblem) {
     /** The feature level with restart and placement rules, fencing, events and garbage collection. */
     public static final int UPKEEP_LEVEL = 1;
 
@@ -131,6 +135,44 @@ public record HostEntry(
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
         speaks = Math.max(speaks, WireVersion.FIRST);
         lackedCpus = lackedCpus == null ? Map.of() : Map.copyOf(lackedCpus);
+        cpuFeatures = cpuFeatures == null ? List.of() : List.copyOf(cpuFeatures);
+    }
+
+    /** Creates an entry without CPU features. */
+    public HostEntry(
+            String name,
+            HostAddress address,
+            int memoryMib,
+            int cpus,
+            List<Hypervisor> hypervisors,
+            boolean linuxOnKvm,
+            int speaks,
+            boolean savesVms,
+            int level,
+            Map<Hypervisor, List<String>> lackedCpus,
+            String tls,
+            String system,
+            String containerProblem,
+            String containerWarning,
+            String networkProblem) {
+        this(
+                name,
+                address,
+                memoryMib,
+                cpus,
+                hypervisors,
+                linuxOnKvm,
+                speaks,
+                savesVms,
+                level,
+                lackedCpus,
+                tls,
+                system,
+                containerProblem,
+                containerWarning,
+                networkProblem,
+                null,
+                null);
     }
 
     /** Creates an entry without a container problem. */
@@ -222,8 +264,17 @@ public record HostEntry(
 
     /** Returns a copy with another name. */
     public HostEntry named(String other) {
+        return copy(other, vmmProblem);
+    }
+
+    /** Returns a copy with another {@link #vmmProblem}. Internal: not part of the supported API. */
+    public HostEntry withVmmProblem(String problem) {
+        return copy(name, problem);
+    }
+
+    private HostEntry copy(String otherName, String otherVmmProblem) {
         return new HostEntry(
-                other,
+                otherName,
                 address,
                 memoryMib,
                 cpus,
@@ -237,7 +288,9 @@ public record HostEntry(
                 system,
                 containerProblem,
                 containerWarning,
-                networkProblem);
+                networkProblem,
+                cpuFeatures,
+                otherVmmProblem);
     }
 
     /** Returns the TLS stage that the node had when it last registered. */

@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.ClusterInterface;
@@ -498,7 +499,14 @@ public record ResolvedSpec(
     public ResolvedSpec sized(int newCpus, int newMemoryMib) {
         return toBuilder()
                 .memoryMib(newMemoryMib)
-                .cpus(new Cpus(newCpus, cpus.template()))
+                .cpus(new Cpus(newCpus, cpus.template(), cpus.features()))
+                .build();
+    }
+
+    /** Returns a copy whose guest sees these CPU features, which may be null. Internal: not part of the supported API. */
+    public ResolvedSpec withCpuFeatures(CpuFeatureSet seen) {
+        return toBuilder()
+                .cpus(new Cpus(cpus.count(), cpus.template(), Objects.toString(seen, null)))
                 .build();
     }
 

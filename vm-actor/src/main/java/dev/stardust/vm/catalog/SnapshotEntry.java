@@ -262,7 +262,7 @@ public record SnapshotEntry(
             throw refused(
                     wanted, "which has " + spec.memoryMib() + " MiB of memory: omit 'memory' or set it to that size");
         }
-        if (!wanted.cpus().equals(Cpus.ONE) && !wanted.cpus().equals(spec.cpus())) {
+        if (!wanted.cpus().equals(Cpus.ONE) && !wanted.cpus().equals(spec.cpus().asWanted())) {
             throw refused(
                     wanted,
                     "which has " + spec.cpus().count() + " CPUs ("

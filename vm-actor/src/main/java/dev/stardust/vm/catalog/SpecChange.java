@@ -175,6 +175,7 @@ public final class SpecChange {
             }
         }
         return vm.booting()
+                .withCpuFeatures(null)
                 .sized(other.cpus().count(), other.memoryMib())
                 .withSystem(disks, vm.linux(), vm.workload())
                 .withNetworks(nics)
@@ -315,7 +316,7 @@ public final class SpecChange {
 
     /** Ignores volume sizes: a volume is resized separately, and only while no VM uses it. */
     private static JsonNode compared(ResolvedSpec spec) {
-        ResolvedSpec wanted = spec.asWanted().withId(null).withRegions(null);
+        ResolvedSpec wanted = spec.asWanted().withId(null).withRegions(null).withCpuFeatures(null);
         return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream()
                 .map(volume -> volume.sized(0))
                 .toList()));

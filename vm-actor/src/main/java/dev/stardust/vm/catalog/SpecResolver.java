@@ -146,7 +146,7 @@ final class SpecResolver {
                     "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib()
                             + " MiB of memory: omit 'memory' or set it to that size");
         }
-        if (!spec.cpus().equals(Cpus.ONE) && !spec.cpus().equals(base.cpus())) {
+        if (!spec.cpus().equals(Cpus.ONE) && !spec.cpus().equals(base.cpus().asWanted())) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "VM " + spec.name() + " starts from base " + spec.base() + ", which has "

@@ -144,6 +144,7 @@ final class SpecRestore {
             ResolvedSpec vm, String name, List<ResolvedSpec.Disk> disks, List<ResolvedSpec.Nic> networks) {
         return vm.toBuilder()
                 .withoutSavedState()
+                .cpus(vm.cpus().asWanted())
                 .name(name)
                 .disks(disks)
                 .networks(networks)

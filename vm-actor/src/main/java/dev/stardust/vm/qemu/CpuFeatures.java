@@ -2,11 +2,10 @@ package dev.stardust.vm.qemu;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.machine.MachineException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -22,7 +21,7 @@ import java.util.stream.Collectors;
  *
  * @param words feature bits by {@code LEAF.SUBLEAF.REGISTER}
  */
-record CpuFeatures(Map<String, Long> words) {
+record CpuFeatures(String vendor, Map<String, Long> words) {
     private static final long COMMAND_MS = 30_000;
 
     /** {@code QEMU_VM_VMDESCRIPTION}, followed by a big-endian length. */
@@ -33,12 +32,8 @@ record CpuFeatures(Map<String, Long> words) {
     private static final int MAX_TEXT_BYTES = 8 << 10;
     private static final Pattern WORD = Pattern.compile("([0-9a-f]{1,8}\\.[0-9a-f]{1,8}\\.E[A-D]X)=([0-9a-f]{1,8})");
 
-    /**
-     * Bits that differ between AMD and Intel hosts under one CPU model, and that no instruction depends on. On KVM the guest sees
-     * the host's vendor, and for AMD QEMU repeats bits of leaf 1 in leaf 0x80000001. ERMS only reports that {@code rep movsb} is
-     * fast; the model for x86-64-v3 has it, but older AMD CPUs of that level do not.
-     */
-    private static final Map<String, Long> IGNORED = Map.of("80000001.0.EDX", 0x0183_f3ffL, "7.0.EBX", 1L << 9);
+    /** On KVM the guest sees the host's vendor under every CPU model, and for AMD QEMU repeats these bits of leaf 1. */
+    private static final Map<String, Long> IGNORED = Map.of("80000001.0.EDX", 0x0183_f3ffL);
 
     /** Queries the features of QEMU's first vCPU, excluding those that the accelerator cannot provide. */
     static CpuFeatures of(Monitor monitor) {
@@ -49,18 +44,9 @@ record CpuFeatures(Map<String, Long> words) {
                 .asText();
         JsonNode reply = monitor.execute(
                 "qom-get", json.objectNode().put("path", cpu).put("property", "feature-words"), COMMAND_MS);
-        Map<String, Long> words = new TreeMap<>();
-        for (JsonNode word : reply) {
-            long bits = word.path("features").asLong() & 0xffff_ffffL;
-            if (bits != 0) {
-                String leaf = Integer.toHexString(word.path("cpuid-input-eax").asInt());
-                String subleaf =
-                        Integer.toHexString(word.path("cpuid-input-ecx").asInt());
-                words.put(
-                        leaf + "." + subleaf + "." + word.path("cpuid-register").asText(), bits);
-            }
-        }
-        return new CpuFeatures(words);
+        JsonNode vendor =
+                monitor.execute("qom-get", json.objectNode().put("path", cpu).put("property", "vendor"), COMMAND_MS);
+        return new CpuFeatures(vendor.asText(), QemuCpu.words(reply));
     }
 
     /** Returns a stream that QEMU has just written, with these features recorded in it. */
@@ -85,20 +71,19 @@ record CpuFeatures(Map<String, Long> words) {
 
     /** Refuses a stream whose guest has seen a feature that is not among these. Older streams record none, and pass. */
     void requireAllOf(byte[] stream) {
-        List<String> missing = new ArrayList<>();
+        Map<String, Long> seen = new TreeMap<>();
         Matcher saved = WORD.matcher(recorded(stream));
         while (saved.find()) {
-            long accepted = words.getOrDefault(saved.group(1), 0L) | IGNORED.getOrDefault(saved.group(1), 0L);
-            long bits = Long.parseLong(saved.group(2), 16) & ~accepted;
-            if (bits != 0) {
-                missing.add("CPUID " + saved.group(1) + " bits 0x" + Long.toHexString(bits));
-            }
+            seen.put(saved.group(1), Long.parseLong(saved.group(2), 16) & ~IGNORED.getOrDefault(saved.group(1), 0L));
         }
+        CpuFeatureSet missing = asSet(seen).missingOn(asSet(words));
         if (!missing.isEmpty()) {
-            throw new MachineException("this host's CPU lacks features that the saved guest has seen ("
-                    + String.join(", ", missing) + "): use a host with the same or a newer CPU, or create the VM with"
-                    + " '--cpu x86-64-v2' so that it can move between different CPUs");
+            throw MachineException.missingCpuFeatures(missing.summary());
         }
+    }
+
+    private CpuFeatureSet asSet(Map<String, Long> bits) {
+        return new CpuFeatureSet("qemu", vendor, 0, bits);
     }
 
     private static String recorded(byte[] stream) {

@@ -2,6 +2,7 @@ package dev.stardust.vm.qemu;
 
 import dev.stardust.hypervisor.boot.BootLoader;
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineLayout;
@@ -9,6 +10,7 @@ import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.driver.DaxWindow;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -99,7 +101,7 @@ final class QemuCommand {
         add("-machine", type + (memory == null || numa ? "" : ",memory-backend=" + RAM) + ",vmport=off,smm=off");
         String room = ",tb-size=" + Accelerator.translationMib(machine.memoryMib());
         add("-accel", accelerator.option() + (accelerator == Accelerator.TCG ? room : ""));
-        add("-cpu", cpu(machine.cpu(), accelerator), "-smp", topology(machine));
+        add("-cpu", limitedCpu(machine, accelerator), "-smp", topology(machine));
         add("-m", machine.memoryMib() + "M");
         if (memory != null) {
             add(
@@ -151,7 +153,22 @@ final class QemuCommand {
         if (template == CpuTemplate.X86_64_V3) {
             return "Haswell-noTSX,-pcid,-tsc-deadline,-invpcid,-spec-ctrl";
         }
-        return accelerator == Accelerator.KVM && template == CpuTemplate.HOST ? "host,migratable=on" : "Nehalem-v1";
+        return accelerator == Accelerator.KVM && template == CpuTemplate.HOST ? QemuCpu.HOST_MODEL : "Nehalem-v1";
+    }
+
+    private static String limitedCpu(MachineSpec machine, Accelerator accelerator) {
+        String model = cpu(machine.cpu(), accelerator);
+        CpuFeatureSet features = machine.features();
+        try {
+            return model.equals(QemuCpu.HOST_MODEL)
+                            && features != null
+                            && !features.isEmpty()
+                            && QemuCpu.canPin(features)
+                    ? model + QemuCpu.limitTo(features)
+                    : model;
+        } catch (IOException e) {
+            throw new MachineException(e.getMessage(), e);
+        }
     }
 
     /** The memory file is QEMU's standard output, because Java passes only the three standard descriptors. */

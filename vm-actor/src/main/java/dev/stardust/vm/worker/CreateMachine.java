@@ -146,7 +146,8 @@ public record CreateMachine(
                 path(serialLog),
                 path(serialLog).resolveSibling(CONSOLE),
                 disks.stream().filter(this::attaches).map(DiskFiles::settings).toList(),
-                layout);
+                layout,
+                cpus.featureSet().orElse(null));
     }
 
     /** Returns the hypervisor that runs the machine. */

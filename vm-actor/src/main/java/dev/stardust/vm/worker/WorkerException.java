@@ -35,7 +35,9 @@ public final class WorkerException extends RuntimeException {
         /** The connection or the worker is gone; the request may have taken effect. */
         LOST,
         /** An unexpected error, which indicates a bug. */
-        INTERNAL
+        INTERNAL,
+        /** This host's CPU or kernel cannot run the guest whose state was to be loaded. */
+        INCOMPATIBLE_CPU
     }
 
     private final Code code;

@@ -24,7 +24,7 @@ class CpuFeaturesTest {
             "QEVM\0\6\0\0\0\102{\"stardust_cpu\": \"1.0.ECX=10000001 7.0.EBX=20\", \"page_size\": 4096}";
 
     private static CpuFeatures features(Map<String, Long> words) {
-        return new CpuFeatures(new TreeMap<>(words));
+        return new CpuFeatures("GenuineIntel", new TreeMap<>(words));
     }
 
     private static byte[] bytes(String text) {
@@ -40,7 +40,7 @@ class CpuFeaturesTest {
     void anOlderCpuIsRefusedWithEveryMissingBit() {
         String text = assertThrows(MachineException.class, () -> SSE3.requireAllOf(bytes(GOLDEN)))
                 .getMessage();
-        assertTrue(text.contains("(CPUID 1.0.ECX bits 0x10000000, CPUID 7.0.EBX bits 0x20)"), text);
+        assertTrue(text.contains("(avx, avx2)"), text);
     }
 
     @Test
@@ -60,7 +60,7 @@ class CpuFeaturesTest {
         CpuFeatures withoutNx = features(Map.of("1.0.EDX", 0x078b_fbfdL, "80000001.0.EDX", 0x2000_0800L));
         String text = assertThrows(MachineException.class, () -> withoutNx.requireAllOf(amd.recordIn(bytes(PLAIN))))
                 .getMessage();
-        assertTrue(text.contains("(CPUID 80000001.0.EDX bits 0x100000)"), text);
+        assertTrue(text.contains("(nx)"), text);
     }
 
     @Test

@@ -523,7 +523,7 @@ class QemuMachineTest {
         MachineState state = from.pauseAndSave(() -> {}, () -> {});
 
         String text = refused(machine(spec("older").withCpus(1, CpuTemplate.X86_64_V2)), state.bytes());
-        assertTrue(text.contains("CPU lacks features") && text.contains("CPUID 7.0.EBX"), text);
+        assertTrue(text.contains("CPU lacks features") && text.contains("avx2"), text);
 
         QemuMachine same = machine(spec("same").withCpus(1, CpuTemplate.X86_64_V3));
         same.memory().write(0, all(from.memory()));

@@ -1,0 +1,208 @@
+package dev.stardust.scheduler.placement;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.hypervisor.kvm.CpuFeatureSet;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.CpuBaseline;
+import dev.stardust.vm.catalog.DrainEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.start.OfferedCpus;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+/** The VM runs on host a. Later hosts are smaller, so placement would choose b if CPUs did not matter. */
+final class MixedCpusTest {
+    private static final String NEW = "kvm GenuineIntel 52 1.0.ECX=2020000 7.0.EBX=10020";
+    private static final String OLD = "kvm GenuineIntel 46 1.0.ECX=2020000 7.0.EBX=20";
+    private static final String AMD = "kvm AuthenticAMD 48 1.0.ECX=2000000";
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("web")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .build();
+
+    private static Picture cluster(String baseline, String... cpus) {
+        List<Op> ops = new ArrayList<>(List.of(
+                ClusterSetting.CPU_BASELINE.set(baseline),
+                Kind.VMS.put("web", entry(SPEC)),
+                Kind.PLACEMENTS.put("web", new Placement("a", 1))));
+        for (int i = 0; i < cpus.length; i++) {
+            String name = Character.toString('a' + i);
+            ops.add(Kind.ALIVE.put(name, "boot"));
+            ops.add(Kind.HOSTS.put(
+                    name,
+                    new HostEntry(
+                            name,
+                            HostAddress.ofPortBase("127.0.0.1", 7700),
+                            8192 >> i,
+                            2,
+                            List.of(Hypervisor.KVM, Hypervisor.QEMU),
+                            true,
+                            2,
+                            true,
+                            HostEntry.LEVEL,
+                            null,
+                            null,
+                            null,
+                            null,
+                            null,
+                            null,
+                            cpus[i] == null ? null : List.of(cpus[i]),
+                            null)));
+        }
+        return Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
+    }
+
+    private static VmEntry entry(ResolvedSpec spec) {
+        return new VmEntry(spec, "", "", null, null);
+    }
+
+    private static Map<String, VmView> guest(String state, String features) {
+        String hypervisor =
+                features == null ? "kvm" : CpuFeatureSet.parse(features).hypervisor();
+        return Map.of(
+                "web",
+                new VmView("web", state, "", 1, 0, "", 0, hypervisor, null, null, true, 0).withCpuFeatures(features));
+    }
+
+    private static MovePlan move(Picture picture, String state, String features) {
+        return MovePlan.of(picture, "web", guest(state, features), MovePlan.Restart.NEVER);
+    }
+
+    private static void assertRefused(String guest, String target, String why) {
+        Picture picture = cluster("host", guest, target);
+        String text = assertThrows(ClusterException.class, () -> move(picture, "running", guest)
+                        .requireTarget(picture, "b"))
+                .getMessage();
+        assertTrue(text.contains(why), text);
+    }
+
+    @Test
+    void aMigrationGoesToAHostWithTheFeaturesThatTheGuestHasSeen() {
+        Picture picture = cluster("host", NEW, OLD, NEW);
+        assertEquals("c", move(picture, "running", NEW).chooseTarget(picture));
+        assertEquals("c", move(picture, "sleeping", NEW).chooseTarget(picture));
+        assertEquals("b", move(picture, "running", OLD).chooseTarget(picture), "it booted on the older CPU");
+        assertEquals("b", move(picture, "stopped", NEW).chooseTarget(picture));
+    }
+
+    @Test
+    void aChosenTargetIsRefusedBeforeAnythingIsSent() {
+        assertRefused(NEW, OLD, "host b lacks CPU features that the guest has seen (avx512f;");
+        assertRefused(AMD, NEW, "host b has the CPU vendor GenuineIntel");
+        assertRefused("qemu/tcg any 0", "qemu/" + NEW, "host b has the hypervisor qemu/kvm");
+    }
+
+    @Test
+    void guestsAndHostsOfOlderVersionsAreLeftToTheTarget() {
+        Picture picture = cluster("host", NEW, OLD, null);
+        assertDoesNotThrow(() -> move(picture, "running", null).requireTarget(picture, "b"));
+        assertDoesNotThrow(() -> move(picture, "running", NEW).requireTarget(picture, "c"));
+    }
+
+    @Test
+    void aDrainKeepsAGuestThatFitsNowhereUnlessItMayRestartIt() {
+        Picture picture = cluster("host", NEW, OLD);
+        assertEquals(
+                DrainPlan.Fate.STAYS,
+                DrainPlan.of(picture, "a", guest("running", NEW), 1).get(0).fate());
+        DrainEntry restarting = Json.read("{\"allowRestart\": true}", DrainEntry.class);
+        assertEquals(
+                Set.of("web"),
+                new DrainPlan(picture, "a", restarting, guest("running", NEW), 1)
+                        .moveOf("web")
+                        .orElseThrow()
+                        .restarts());
+    }
+
+    @Test
+    void aCloneStartsWhereItsMemoryResumesIfThereIsSuchAHost() {
+        ResolvedSpec clone = SPEC.toBuilder()
+                .name("clone")
+                .base("web-1")
+                .memory("ab".repeat(32))
+                .state("cd".repeat(32))
+                .build()
+                .withCpuFeatures(CpuFeatureSet.parse(NEW));
+        assertEquals("c", place(cluster("host", OLD, OLD, NEW), clone));
+        assertEquals(
+                place(cluster("host", OLD, OLD, NEW), clone.booting()), place(cluster("host", OLD, OLD, OLD), clone));
+    }
+
+    private static String place(Picture picture, ResolvedSpec vm) {
+        return ((Decision.Placed) new Placer(HostView.of(picture)).place(Demand.of(picture, entry(vm), ""))).hostId();
+    }
+
+    private static ResolvedSpec boot(ResolvedSpec vm, String host, Picture picture) {
+        CpuFeatureSet own = CpuFeatureSet.parse(host);
+        return new OfferedCpus(List.of(own)).assign(vm, own.hypervisor(), all -> CpuBaseline.limit(all, picture));
+    }
+
+    @Test
+    void theClusterBaselineHasTheCommonFeaturesOfEachVendor() {
+        assertEquals(NEW, boot(SPEC, NEW, cluster("host", NEW, OLD)).cpus().features());
+        assertEquals(
+                OLD, boot(SPEC, NEW, cluster("cluster", NEW, OLD, AMD)).cpus().features());
+        assertEquals(
+                AMD, boot(SPEC, AMD, cluster("cluster", NEW, OLD, AMD)).cpus().features());
+    }
+
+    @Test
+    void aJoiningHostChangesOnlyTheNextBoot() {
+        ResolvedSpec running = boot(SPEC, NEW, cluster("cluster", NEW));
+        assertEquals(NEW, running.sized(2, 128).cpus().features());
+        assertTrue(SpecChange.isMade(running, SPEC), "a deploy restarts nothing");
+        assertEquals(
+                OLD, boot(running, NEW, cluster("cluster", NEW, OLD)).cpus().features());
+    }
+
+    @Test
+    void onlyAnUnlimitedGuestOfQemuGainsTheFeaturesOfItsNewHost() {
+        String older = "qemu/" + OLD + " 8000000a.0.EDX=1";
+        String newer = "qemu/" + NEW + " 8000000a.0.EDX=1";
+        OfferedCpus target = new OfferedCpus(List.of(CpuFeatureSet.parse(newer)));
+        assertEquals(
+                newer,
+                target.current(boot(SPEC, older, cluster("host", older))).cpus().features());
+        assertEquals(
+                "qemu/" + OLD,
+                target.current(boot(SPEC, older, cluster("cluster", older)))
+                        .cpus()
+                        .features());
+    }
+
+    @Test
+    void theBaselineIsSuggestedOnlyWhereItHelps() {
+        assertEquals(
+                Optional.of("b lacks CPU features that other hosts have (avx512f), so their VMs cannot migrate to it"),
+                CpuBaseline.difference(cluster("host", NEW, OLD)));
+        assertEquals(Optional.empty(), CpuBaseline.difference(cluster("cluster", NEW, OLD)));
+        assertEquals(Optional.empty(), CpuBaseline.difference(cluster("host", NEW, NEW, AMD, null)));
+    }
+}
