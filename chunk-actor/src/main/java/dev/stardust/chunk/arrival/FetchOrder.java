@@ -60,10 +60,11 @@ final class FetchOrder {
     /** Takes up to {@code most} extents to prefetch. */
     int[] takePrefetch(int most, long nowNs) {
         BitSet next = new BitSet();
-        while (passed < expected.length && next.cardinality() < most) {
+        for (int count = 0; passed < expected.length && count < most; ) {
             int extent = expected[passed++];
-            if (isLacking(extent)) {
+            if (isLacking(extent) && !next.get(extent)) {
                 next.set(extent);
+                count++;
             }
         }
         boolean rest = next.isEmpty() && nowNs - restFromNs >= 0;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.chunk.store.NativeFile;
@@ -30,6 +31,7 @@ public final class DeltaEncryption implements AutoCloseable {
 
     private final Path path;
     private final NativeFile plain;
+    private final HoleFinder holes = new HoleFinder();
     private final NativeFile copy;
     private final Object copyId;
     private final EncryptedData data;
@@ -150,7 +152,7 @@ public final class DeltaEncryption implements AutoCloseable {
         for (long budget = STEP_BYTES; budget > 0 && copied < sizeBytes; ) {
             copied = Math.min(sizeBytes, plain.nextData(start + copied) - start);
             if (copied < sizeBytes) {
-                long end = Math.min(sizeBytes, Math.min(plain.nextHole(start + copied) - start, copied + budget));
+                long end = Math.min(sizeBytes, Math.min(holes.nextHole(plain, start + copied) - start, copied + budget));
                 copyRange(copied, end);
                 budget -= end - copied;
                 uncopiedBytes -= end - copied;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -46,6 +47,7 @@ public final class DeltaVolume implements Volume {
     private Volume base;
     private final long sizeBytes;
     private final long dataPosition;
+    private final HoleFinder holes = new HoleFinder();
     private final BlockMap map;
     private final NativeBuffer block = new NativeBuffer(BLOCK_BYTES);
     private DirtyBlocks tracked;
@@ -221,7 +223,7 @@ public final class DeltaVolume implements Volume {
         long next = file.nextData(at);
         return next > at
                 ? -runBytes(offset, Math.min(length, next - at))
-                : runBytes(offset, Math.min(length, file.nextHole(at) - at));
+                : runBytes(offset, Math.min(length, holes.nextHole(file, at) - at));
     }
 
     /** Returns how many bytes from {@code offset} this delta has, or the negated length of its gap. */
@@ -281,6 +283,7 @@ public final class DeltaVolume implements Volume {
     }
 
     private void zeroData(long offset, long length) throws IOException {
+        holes.reset();
         data.zero(offset, length);
         if (encryption != null) {
             encryption.changed(offset, length, true);
@@ -312,6 +315,7 @@ public final class DeltaVolume implements Volume {
     private void switchToEncrypted(Path path) throws IOException {
         NativeFile plain = file;
         file = encryption.commit();
+        holes.reset();
         data = encryption.data();
         map.moveTo(file);
         encryption = null;
@@ -401,7 +405,7 @@ public final class DeltaVolume implements Volume {
         List<BlockRange> first = new ArrayList<>();
         long count = 0;
         for (long b = map.present().next(0); b < map.present().size() && count < most; ) {
-            long end = Math.min(map.present().nextAbsent(b), b + most);
+            long end = map.present().runEnd(b, b + most);
             first.add(new BlockRange(b, end));
             count += end - b;
             b = map.present().next(end);

@@ -76,19 +76,23 @@ final class DirtyBlocks {
         return blocks;
     }
 
-    /** The first member at or after {@code from}; the number of blocks when there is none. */
+    /**
+     * The first member at or after {@code from}; the number of blocks when there is none. This may scan the whole bitmap,
+     * so a loop must continue from the result.
+     */
     long next(long from) {
         return nextBit(from, 0, blocks);
     }
 
-    /** The first number at or after {@code from} that is not a member; the number of blocks when there is none. */
-    long nextAbsent(long from) {
-        return nextBit(from, -1L, blocks);
+    /** Returns whether a number from {@code from} up to, but not including, {@code to} is a member. */
+    boolean intersects(long from, long to) {
+        long limit = Math.min(to, blocks);
+        return nextBit(from, 0, limit) < limit;
     }
 
     /** Returns where the run of members, or of other numbers, that starts at {@code from} ends; at most {@code limit}. */
     long runEnd(long from, long limit) {
-        return nextBit(from, contains(from) ? -1L : 0, limit);
+        return nextBit(from, contains(from) ? -1L : 0, Math.min(limit, blocks));
     }
 
     private long nextBit(long from, long flip, long limit) {

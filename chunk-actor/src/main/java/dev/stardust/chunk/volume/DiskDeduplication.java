@@ -21,6 +21,9 @@ public final class DiskDeduplication {
     /** The node holds an overlay's manifest in memory. At this size, about 32 GiB, the overlay takes no new blocks. */
     static final int MAX_EXTENTS = 1 << 20;
 
+    /** Limits one query for extents. The upper layers scan the whole range, even if the result is one chunk. */
+    private static final int SCAN_BLOCKS = 4096;
+
     private static final int BLOCK_BYTES = DeltaFormat.BLOCK_BYTES;
     private static final long MIN_BYTES = 1 << 20;
     private static final long USUAL_BYTES = 128L << 20;
@@ -153,7 +156,7 @@ public final class DiskDeduplication {
         DirtyBlocks data = new DirtyBlocks(blocks.size());
         for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b)) {
             long at = b * BLOCK_BYTES;
-            b = blocks.nextAbsent(b);
+            b = blocks.runEnd(b, b + SCAN_BLOCKS);
             for (long end = Math.min(b * BLOCK_BYTES, disk.sizeBytes()); at < end; ) {
                 long run = disk.extent(at, end - at);
                 if (run > 0) {

@@ -67,7 +67,7 @@ public final class OverlaySealer {
         wanted.addAll(DiskDeduplication.withData(disk, changed));
         long at = 0;
         for (int i = 0; i < previous.count(); i++) {
-            if (changed.count(previous.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(previous.end(i))) == 0) {
+            if (!changed.intersects(previous.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(previous.end(i)))) {
                 read(wanted, at, previous.offset(i));
                 chunker.keep(previous.offset(i), previous.length(i), previous.id(i));
                 at = previous.end(i);

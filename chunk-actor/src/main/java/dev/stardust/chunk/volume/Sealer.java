@@ -63,7 +63,7 @@ public final class Sealer {
             hole(at, base.offset(i));
             at = Math.min(base.end(i), size);
             boolean whole = at == base.end(i);
-            if (!whole || written.next(base.offset(i) / BLOCK_BYTES) <= (at - 1) / BLOCK_BYTES) {
+            if (!whole || written.intersects(base.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(at))) {
                 read(base.offset(i), at);
             } else {
                 chunker.keep(base.offset(i), base.length(i), base.id(i));
@@ -73,10 +73,13 @@ public final class Sealer {
     }
 
     private void hole(long from, long to) throws IOException {
-        for (long b = written.next(from / BLOCK_BYTES); b * BLOCK_BYTES < to; ) {
-            long end = written.nextAbsent(b);
-            read(Math.max(from, b * BLOCK_BYTES), Math.min(to, end * BLOCK_BYTES));
-            b = written.next(end);
+        long limit = DeltaFormat.blocks(to);
+        for (long b = from / BLOCK_BYTES; b < limit; ) {
+            long end = written.runEnd(b, limit);
+            if (written.contains(b)) {
+                read(Math.max(from, b * BLOCK_BYTES), Math.min(to, end * BLOCK_BYTES));
+            }
+            b = end;
         }
     }
 

@@ -76,7 +76,7 @@ public final class VolumeDiff {
 
     private void run(long size) throws IOException {
         for (long from = candidates.next(0); from < candidates.size(); ) {
-            long to = Math.min(candidates.nextAbsent(from), from + WINDOW_BLOCKS);
+            long to = candidates.runEnd(from, from + WINDOW_BLOCKS);
             int length = (int) (Math.min(to * BLOCK_BYTES, size) - from * BLOCK_BYTES);
             a.read(from * BLOCK_BYTES, ofA.address(), length);
             b.read(from * BLOCK_BYTES, ofB.address(), length);

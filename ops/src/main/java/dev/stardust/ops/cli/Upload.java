@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
@@ -170,9 +171,10 @@ final class Upload {
                 NativeFile holes = NativeFile.openRead(real);
                 ByteProgress bar = ByteProgress.of("sending " + label)) {
             long size = in.size();
+            HoleFinder finder = new HoleFinder();
             long at = begin < size ? holes.nextData(begin) : size;
             while (at < size) {
-                ByteBuffer part = ByteBuffer.allocate((int) Math.min(PART_BYTES, holes.nextHole(at) - at));
+                ByteBuffer part = ByteBuffer.allocate((int) Math.min(PART_BYTES, finder.nextHole(holes, at) - at));
                 while (part.hasRemaining() && in.read(part, at + part.position()) > 0) {
                     // Read until the buffer is full.
                 }

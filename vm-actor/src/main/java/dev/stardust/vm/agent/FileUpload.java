@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
@@ -119,6 +120,7 @@ final class FileUpload implements AgentConnection.Stream {
 
     private void send(NativeFile file, long offset) throws IOException, InterruptedException {
         NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
+        HoleFinder holes = new HoleFinder();
         long end = size();
         long at = offset;
         while (at < end && !done.isDone()) {
@@ -128,7 +130,7 @@ final class FileUpload implements AgentConnection.Stream {
                 at = data;
                 continue;
             }
-            int n = acquireCredit((int) Math.min(PIECE_BYTES, Math.min(file.nextHole(at), end) - at));
+            int n = acquireCredit((int) Math.min(PIECE_BYTES, Math.min(holes.nextHole(file, at), end) - at));
             byte[] bytes = new byte[n];
             file.read(at, piece.address(), n);
             NativeBuffer.copy(piece.address(), bytes, 0, n);

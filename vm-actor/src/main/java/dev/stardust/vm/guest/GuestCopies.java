@@ -1,5 +1,6 @@
 package dev.stardust.vm.guest;
 
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.chunk.store.NativeFile;
@@ -46,6 +47,7 @@ public final class GuestCopies {
         private final String vm;
         private final Request order;
         private final Path spool;
+    private final HoleFinder holes = new HoleFinder();
         private CompletableFuture<Long> transfer;
         private long usedMs;
 
@@ -53,6 +55,10 @@ public final class GuestCopies {
             this.vm = vm;
             this.order = order;
             this.spool = spool;
+        }
+
+        synchronized long nextHole(NativeFile file, long position) throws IOException {
+            return holes.nextHole(file, position);
         }
     }
 
@@ -298,7 +304,7 @@ public final class GuestCopies {
             long data = offset < 0 || offset >= size ? size : Math.min(size, file.nextData(offset));
             int n = data == size
                     ? 0
-                    : (int) Math.min(GuestSession.MAX_PART_BYTES, Math.min(size, file.nextHole(data)) - data);
+                    : (int) Math.min(GuestSession.MAX_PART_BYTES, Math.min(size, copy.nextHole(file, data)) - data);
             byte[] bytes = new byte[n];
             if (n > 0) {
                 NativeBuffer part = new NativeBuffer(n);
