@@ -21,11 +21,12 @@ final class ChunkPipeline implements AutoCloseable {
     private static final int MAX_PIECES = 4096;
 
     private final ChunkSink sink;
-    private final int batches;
+    private final int maxBatches;
     private final ArrayBlockingQueue<Batch> free;
     private final Pool pool;
     private final Manifest.Builder manifest = Manifest.builder(Manifest.MAX_SIZE_BYTES);
     private final Map<Long, Batch> finished = new HashMap<>();
+    private int batches = 1;
     private long submitted;
     private long inManifest;
     private long newChunks;
@@ -34,12 +35,11 @@ final class ChunkPipeline implements AutoCloseable {
 
     ChunkPipeline(ChunkSink sink, int threadCount) {
         this.sink = sink;
-        batches = 2 * threadCount + 1;
-        free = new ArrayBlockingQueue<>(batches);
-        for (int i = 0; i < batches; i++) {
-            free.add(new Batch());
-        }
+        Batch first = new Batch(); // If this fails, nobody would close the pool.
         pool = Pool.of(threadCount, "chunk-put");
+        maxBatches = 2 * pool.size() + 1;
+        free = new ArrayBlockingQueue<>(maxBatches);
+        free.add(first);
     }
 
     /** One chunk of a batch: either bytes to store, or the id of a chunk that is already stored. */
@@ -103,6 +103,14 @@ final class ChunkPipeline implements AutoCloseable {
      * @throws IOException if storing an earlier batch failed
      */
     Batch take() throws IOException {
+        if (free.isEmpty() && batches < maxBatches) {
+            free.add(new Batch());
+            batches++;
+        }
+        return awaitFree();
+    }
+
+    private Batch awaitFree() throws IOException {
         Batch b;
         try {
             b = free.take();
@@ -156,7 +164,7 @@ final class ChunkPipeline implements AutoCloseable {
     /** Waits for all submitted batches. Every batch taken must have been submitted or given back. */
     Manifest finish(long sizeBytes) throws IOException {
         for (int i = 0; i < batches; i++) {
-            take();
+            awaitFree();
         }
         return manifest.build(sizeBytes);
     }

@@ -35,12 +35,17 @@ public final class DataChunker implements AutoCloseable {
     /**
      * Creates a chunker for one image.
      *
-     * @param threads the number of threads that hash, compress and write to {@code sink}
+     * @param threads the maximum number of threads that hash, compress and write to {@code sink}
      */
     public DataChunker(ChunkSink sink, FastCdc cdc, int threads) throws IOException {
         this.cdc = cdc;
         pipeline = new ChunkPipeline(sink, threads);
-        batch = pipeline.take();
+        try {
+ batch = pipeline.take();
+ } catch (IOException e) {
+ pipeline.close();
+ throw e;
+ }
     }
 
     /** Copies in {@code length} bytes at {@code offset}, which must not be before the end of the previous data. */

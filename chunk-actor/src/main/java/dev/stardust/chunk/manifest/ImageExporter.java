@@ -21,7 +21,7 @@ public final class ImageExporter {
     private final ChunkReader chunks;
     private final int threads;
 
-    /** Creates an exporter that reads from {@code chunks} on {@code threads} threads. */
+    /** Creates an exporter that reads from {@code chunks} on up to {@code threads} threads. */
     public ImageExporter(ChunkReader chunks, int threads) {
         this.chunks = chunks;
         this.threads = threads;
@@ -43,7 +43,7 @@ public final class ImageExporter {
         Tally written = new Tally(progress, manifest.dataBytes());
         try (Pool pool = Pool.of(threads, "image-export")) {
             List<Future<Void>> parts = new ArrayList<>();
-            for (int i = 0; i < threads; i++) {
+            for (int i = 0; i < pool.size(); i++) {
                 parts.add(pool.threads().submit(() -> {
                     new Part(image, file, written).write(next);
                     return null;

@@ -11,8 +11,8 @@ import java.util.Arrays;
 
 /**
  * Imports a disk image into a chunk store. It reads the image once, skips holes, and splits, hashes, compresses and
- * stores the data on all cores. Optionally it computes the image's SHA-256 in parallel. It uses a few MiB of memory per
- * core.
+ * stores the data on several cores. Optionally it computes the image's SHA-256 in parallel. It uses a few MiB of memory per
+ * thread.
  */
 public final class ImageImporter {
     private static final int WINDOW_BYTES = 1 << 20;
@@ -21,12 +21,12 @@ public final class ImageImporter {
     private final ChunkSink sink;
     private final int threads;
 
-    /** Imports into {@code sink} on as many threads as there are processors. */
+    /** Imports into {@code sink} on up to one thread for each processor. */
     public ImageImporter(ChunkSink sink) {
         this(sink, Runtime.getRuntime().availableProcessors());
     }
 
-    /** Imports into {@code sink} on {@code threads} threads. */
+    /** Imports into {@code sink} on up to {@code threads} threads. */
     public ImageImporter(ChunkSink sink, int threads) {
         this.sink = sink;
         this.threads = threads;

@@ -5,14 +5,19 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /** Runs the tasks of one job in parallel. Closing it waits until all its tasks have finished. */
-record Pool(ExecutorService threads) implements AutoCloseable {
-    static Pool of(int count, String name) {
-        return new Pool(Background.shared().lane(name, count));
+record Pool(ExecutorService threads, int size) implements AutoCloseable {
+    /** Returns a pool with as many of the wanted threads as the {@link ThreadBudget} allows. */
+    static Pool of(int wanted, String name) {
+        int size = ThreadBudget.OF_PROCESS.acquire(wanted);
+        return new Pool(Background.shared().lane(name, size), size);
     }
 
     /** Waits for all tasks, even if interrupted, because they use memory and files that the caller frees next. */
     @Override
     public void close() {
+        if (threads.isShutdown()) {
+ return;
+ }
         threads.shutdown();
         boolean interrupted = false;
         while (true) {
@@ -24,6 +29,7 @@ record Pool(ExecutorService threads) implements AutoCloseable {
                 interrupted = true;
             }
         }
+        ThreadBudget.OF_PROCESS.release(size);
         if (interrupted) {
             Thread.currentThread().interrupt();
         }

@@ -14,9 +14,12 @@ final class ReadAhead {
 
     private static final int WINDOW_EXTENTS = ChunkCache.SLOTS / 2;
 
+    /** Each thread has its own buffers, and a worker has little direct memory. */
+    private static final int MAX_THREADS = 8;
+
     /** All disks of a process share these threads. A reader loads the chunks that they have not reached. */
     static final Executor THREADS = Background.shared()
-            .lane("read-ahead", Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
+            .lane("read-ahead", Math.max(1, Math.min(MAX_THREADS, Runtime.getRuntime().availableProcessors() / 2)));
 
     private final Extents extents;
     private final ChunkCache cache;

@@ -29,6 +29,9 @@ public final class PekkoConfig {
                 provider = cluster
                 allow-java-serialization = off
                 warn-about-java-serializer-usage = on
+                # Actors only make decisions. By default, each of these grows to 64 threads on a large host.
+                default-dispatcher.fork-join-executor.parallelism-max = 16
+                internal-dispatcher.fork-join-executor.parallelism-max = 8
               }
 
               # Our timers are in seconds, so a finer tick would only wake an idle host more often.

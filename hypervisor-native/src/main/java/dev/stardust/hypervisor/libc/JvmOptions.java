@@ -8,7 +8,23 @@ public final class JvmOptions {
     /** From this Java version on, the JVM warns about native and unsafe memory access unless they are enabled. */
     private static final int WARNS_FROM = 24;
 
+    private static final int MAX_POOL_THREADS = 16;
+
     private JvmOptions() {}
+
+    /**
+     * Returns the options that keep the JVM's own thread pools small on a host with many processors. Internal: not part
+     * of the supported API.
+     */
+    public static List<String> ofThreadLimits() {
+        return ofThreadLimits(Runtime.getRuntime().availableProcessors());
+    }
+
+    static List<String> ofThreadLimits(int processors) {
+        return processors <= MAX_POOL_THREADS
+                ? List.of()
+                : List.of("-XX:CICompilerCount=4", "-Djava.util.concurrent.ForkJoinPool.common.parallelism=" + MAX_POOL_THREADS);
+    }
 
     /** Returns the options for the running JVM's version. */
     public static List<String> ofNative() {

@@ -37,8 +37,9 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
 
     static Connector connector(Server server, HttpConfiguration http, Door door, String host, int port) {
         http.addCustomizer(new SecureRequestCustomizer(false));
+        // By default, Jetty takes more acceptors from the small pool of request threads on a host with more CPUs.
         ServerConnector connector = new ServerConnector(
-                server, new DetectorConnectionFactory(new OptionalTls(door)), new HttpConnectionFactory(http));
+                server, /* acceptors= */ 1, /* selectors= */ 1, new DetectorConnectionFactory(new OptionalTls(door)), new HttpConnectionFactory(http));
         connector.setHost(host);
         connector.setPort(port);
         return connector;

@@ -30,6 +30,9 @@ public final class NodeProcess {
                 "-XX:Tier4BackEdgeThreshold=400000",
                 "-XX:+ExitOnOutOfMemoryError",
                 "-Djava.io.tmpdir=" + System.getProperty("java.io.tmpdir")));
+        // Netty, below Ratis, creates two event loops and two arenas of several MiB for each processor.
+        command.add("-Dorg.apache.ratis.thirdparty.io.netty.availableProcessors=2");
+        command.addAll(JvmOptions.ofThreadLimits());
         command.addAll(JvmOptions.ofNative());
         command.addAll(Installation.homeOptions());
         command.addAll(Installation.archiveOptions(Installation.Jvm.NODE));
@@ -41,6 +44,9 @@ public final class NodeProcess {
                 .forEach(command::add);
         command.addAll(List.of("-cp", Installation.classPath(), "dev.stardust.ops.node.NodeMain"));
         command.addAll(args);
-        return ProcessContext.current().builder(command);
+        ProcessBuilder builder = ProcessContext.current().builder(command);
+        // glibc's default is eight arenas for each processor, and each arena keeps its freed memory.
+        builder.environment().putIfAbsent("MALLOC_ARENA_MAX", "16");
+        return builder;
     }
 }

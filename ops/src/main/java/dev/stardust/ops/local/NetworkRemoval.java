@@ -78,7 +78,8 @@ public final class NetworkRemoval {
     private static boolean runWrapped(String hostId, Path data, int portBase, UnaryOperator<List<String>> wrap) {
         List<String> command = List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+"-XX:TieredStopAtLevel=1",
                 "-cp",
                 Installation.classPath(),
                 NetworkRemoval.class.getName(),

@@ -22,6 +22,9 @@ public final class Drivers implements AutoCloseable {
     /** More than one, because a start also waits for files, chunks and other processes. More would all finish late. */
     private static final int STARTS_PER_PROCESSOR = 2;
 
+    /** A start holds manifests and buffers, and the memory of a node does not grow with its processors. */
+    private static final int MAX_STARTS = 32;
+
     private final DriverContext node;
     private final List<Driver> drivers;
 
@@ -35,7 +38,7 @@ public final class Drivers implements AutoCloseable {
                 host.boots.cache(),
                 host.workers,
                 host.blocking,
-                new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors()),
+                new AsyncPermits(Math.min(MAX_STARTS, STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors())),
                 new Admission());
         drivers = List.of(
                 new KvmDriver(node),

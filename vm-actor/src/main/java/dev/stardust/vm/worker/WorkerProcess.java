@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.JvmOptions;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -75,6 +76,7 @@ final class WorkerProcess {
         }
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(WorkerSettings.DEFAULT_JAVA_OPTIONS);
+        command.addAll(JvmOptions.ofThreadLimits());
         command.add(WorkerSettings.heap(use));
         command.add("-XX:ErrorFile=" + folder.resolve("hs_err.log"));
         command.add("-Djava.io.tmpdir=" + temp(folder));

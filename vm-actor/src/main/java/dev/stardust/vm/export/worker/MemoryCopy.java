@@ -41,7 +41,7 @@ final class MemoryCopy implements AutoCloseable {
         }
     }
 
-    /** Copies these pages on all processors, because the guest may be paused. No task keeps running after a failure. */
+    /** Copies these pages in parallel, because the guest may be paused. No task keeps running after a failure. */
     void copy(DirtyBitmap pages) throws IOException {
         long[] pieces = LongStream.iterate(
                         pages.nextSet(0), page -> page >= 0, page -> pages.nextSet((page / PIECE + 1) * PIECE))
