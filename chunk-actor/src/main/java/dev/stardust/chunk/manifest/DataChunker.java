@@ -41,11 +41,11 @@ public final class DataChunker implements AutoCloseable {
         this.cdc = cdc;
         pipeline = new ChunkPipeline(sink, threads);
         try {
- batch = pipeline.take();
- } catch (IOException e) {
- pipeline.close();
- throw e;
- }
+            batch = pipeline.take();
+        } catch (IOException e) {
+            pipeline.close();
+            throw e;
+        }
     }
 
     /** Copies in {@code length} bytes at {@code offset}, which must not be before the end of the previous data. */

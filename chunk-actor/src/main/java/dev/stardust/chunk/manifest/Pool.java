@@ -16,8 +16,8 @@ record Pool(ExecutorService threads, int size) implements AutoCloseable {
     @Override
     public void close() {
         if (threads.isShutdown()) {
- return;
- }
+            return;
+        }
         threads.shutdown();
         boolean interrupted = false;
         while (true) {

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.manifest;
 
-
 /**
  * Limits the threads that imports, snapshots and exports use together. Each thread needs about 2 MiB of direct memory,
  * whose limit does not grow with the number of CPUs. A job never waits for another: it always gets {@link #GUARANTEED}

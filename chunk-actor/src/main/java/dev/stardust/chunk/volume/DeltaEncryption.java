@@ -1,8 +1,8 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.FileKey;
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -152,7 +152,8 @@ public final class DeltaEncryption implements AutoCloseable {
         for (long budget = STEP_BYTES; budget > 0 && copied < sizeBytes; ) {
             copied = Math.min(sizeBytes, plain.nextData(start + copied) - start);
             if (copied < sizeBytes) {
-                long end = Math.min(sizeBytes, Math.min(holes.nextHole(plain, start + copied) - start, copied + budget));
+                long end =
+                        Math.min(sizeBytes, Math.min(holes.nextHole(plain, start + copied) - start, copied + budget));
                 copyRange(copied, end);
                 budget -= end - copied;
                 uncopiedBytes -= end - copied;

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -9,6 +8,7 @@ import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;

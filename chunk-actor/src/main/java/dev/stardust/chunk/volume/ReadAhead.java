@@ -19,7 +19,9 @@ final class ReadAhead {
 
     /** All disks of a process share these threads. A reader loads the chunks that they have not reached. */
     static final Executor THREADS = Background.shared()
-            .lane("read-ahead", Math.max(1, Math.min(MAX_THREADS, Runtime.getRuntime().availableProcessors() / 2)));
+            .lane(
+                    "read-ahead",
+                    Math.max(1, Math.min(MAX_THREADS, Runtime.getRuntime().availableProcessors() / 2)));
 
     private final Extents extents;
     private final ChunkCache cache;

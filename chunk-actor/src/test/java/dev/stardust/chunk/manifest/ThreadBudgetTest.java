@@ -1,21 +1,23 @@
 package dev.stardust.chunk.manifest;
 
-import org.junit.jupiter.api.Test;
-import java.io.IOException;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.testing.MemoryChunks;
+import java.io.IOException;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.HashSet;
 import java.util.stream.Stream;
-import dev.stardust.chunk.testing.MemoryChunks;
+import org.junit.jupiter.api.Test;
 
 class ThreadBudgetTest {
     @Test
     void concurrentJobsShareTheThreadsBeyondTheirOwn() {
         ThreadBudget budget = new ThreadBudget();
         for (int round = 0; round < 2; round++) {
-            List<Integer> granted = Stream.of(1, 256, 256, 256, 256, 1).map(budget::acquire).toList();
+            List<Integer> granted =
+                    Stream.of(1, 256, 256, 256, 256, 1).map(budget::acquire).toList();
             assertEquals(List.of(1, 16, 16, 6, 2, 1), granted);
             granted.forEach(budget::release);
         }

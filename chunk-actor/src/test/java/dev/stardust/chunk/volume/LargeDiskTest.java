@@ -1,16 +1,17 @@
 package dev.stardust.chunk.volume;
 
-import org.junit.jupiter.api.Test;
-import java.io.IOException;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
-import java.util.List;
-import java.util.ArrayList;
+
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.testing.MemoryChunks;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** At these sizes, a scan of the bitmap for each extent would run for many minutes. */
 @Timeout(120)
@@ -72,7 +73,8 @@ class LargeDiskTest {
     @Test
     void aHoleInsideAKnownRunIsFound(@TempDir Path directory) throws IOException {
         int size = 64 * BLOCK;
-        try (DeltaVolume delta = DeltaVolume.open(directory.resolve("delta"), Disks.ofBytes(new byte[size]), Disks.BASE_ID)) {
+        try (DeltaVolume delta =
+                DeltaVolume.open(directory.resolve("delta"), Disks.ofBytes(new byte[size]), Disks.BASE_ID)) {
             Disks.write(delta, 0, Disks.random(1, size));
             assertEquals(size, delta.extent(0, size));
             assertEquals(size - BLOCK, delta.extent(BLOCK, size - BLOCK));

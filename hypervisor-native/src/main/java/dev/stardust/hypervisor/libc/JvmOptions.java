@@ -23,7 +23,9 @@ public final class JvmOptions {
     static List<String> ofThreadLimits(int processors) {
         return processors <= MAX_POOL_THREADS
                 ? List.of()
-                : List.of("-XX:CICompilerCount=4", "-Djava.util.concurrent.ForkJoinPool.common.parallelism=" + MAX_POOL_THREADS);
+                : List.of(
+                        "-XX:CICompilerCount=4",
+                        "-Djava.util.concurrent.ForkJoinPool.common.parallelism=" + MAX_POOL_THREADS);
     }
 
     /** Returns the options for the running JVM's version. */

@@ -87,7 +87,8 @@ final class PageStreamTest {
                     }
                     encoder.block(1, block, sourceDisk.range.page(block));
                 }
-                byte[] state = new byte[round == rounds ? random.nextInt(500_000) : 0];
+                // The state of 32 vCPUs has up to 1.1 MB.
+                byte[] state = new byte[round == rounds ? random.nextInt(1_200_000) : 0];
                 random.nextBytes(state);
                 encoder.state(state);
                 assertFalse(applier.isComplete());

@@ -39,7 +39,11 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
         http.addCustomizer(new SecureRequestCustomizer(false));
         // By default, Jetty takes more acceptors from the small pool of request threads on a host with more CPUs.
         ServerConnector connector = new ServerConnector(
-                server, /* acceptors= */ 1, /* selectors= */ 1, new DetectorConnectionFactory(new OptionalTls(door)), new HttpConnectionFactory(http));
+                server,
+                /* acceptors= */ 1,
+                /* selectors= */ 1,
+                new DetectorConnectionFactory(new OptionalTls(door)),
+                new HttpConnectionFactory(http));
         connector.setHost(host);
         connector.setPort(port);
         return connector;

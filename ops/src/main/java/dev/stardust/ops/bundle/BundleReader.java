@@ -22,6 +22,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -164,6 +165,7 @@ public final class BundleReader {
                         }
                         PackedVm vm = withSecrets(
                                 canResumeMemory(packed, picture) ? packed : packed.disksAlone(), request.secrets());
+                        StoredState.requireReadable(vm.vm().state(), picture);
                         return use.of(new Opened(picture, file, contents, vm));
                     }
                 }));

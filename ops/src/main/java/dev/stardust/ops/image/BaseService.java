@@ -14,6 +14,7 @@ import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Keeping;
@@ -60,6 +61,7 @@ public record BaseService(Supplier<Member> node) {
         }
         return member.catalog().change("registering base " + base, picture -> {
             SnapshotDesk.requireNew(picture, base);
+            StoredState.requireReadable(saved.entry().state(), picture);
             return new Change<>(
                     List.of(picture.unchanged(Kind.BASES, base), picture.unchanged(Kind.SNAPSHOTS, base)),
                     List.of(Kind.BASES.put(base, saved.entry())),

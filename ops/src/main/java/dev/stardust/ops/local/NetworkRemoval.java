@@ -79,7 +79,7 @@ public final class NetworkRemoval {
         List<String> command = List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:+UseSerialGC",
-"-XX:TieredStopAtLevel=1",
+                "-XX:TieredStopAtLevel=1",
                 "-cp",
                 Installation.classPath(),
                 NetworkRemoval.class.getName(),

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SnapshotEntry.Part;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.StoredSave;
 import java.util.ArrayList;
@@ -45,7 +46,8 @@ public record SnapshotService(Supplier<Member> node, VmService vms) {
             return new Inspected(
                     describe(picture, name, snapshot),
                     VmViews.configuration(picture, withSavedDisks(snapshot.spec()), null),
-                    snapshot.spec().state(),
+                    StoredState.of(snapshot.spec().state(), snapshot.spec().hypervisor())
+                            .id(),
                     snapshot.part() == null
                             ? snapshot.devices()
                             : snapshot.part().devices());

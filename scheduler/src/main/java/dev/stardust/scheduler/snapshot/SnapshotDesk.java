@@ -24,6 +24,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.GcPolicy;
@@ -390,6 +391,7 @@ public final class SnapshotDesk {
                                     ? null
                                     : DeploymentStatus.of(picture, source.deployment())
                                             .revisionOf(picture, source));
+            StoredState.requireReadable(saved.spec().state(), picture);
             List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
             if (now != null && !replaced) {
                 then.add(Kind.VMS.put(vm, now.at(name)));

@@ -38,7 +38,8 @@ public final class Drivers implements AutoCloseable {
                 host.boots.cache(),
                 host.workers,
                 host.blocking,
-                new AsyncPermits(Math.min(MAX_STARTS, STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors())),
+                new AsyncPermits(Math.min(
+                        MAX_STARTS, STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors())),
                 new Admission());
         drivers = List.of(
                 new KvmDriver(node),

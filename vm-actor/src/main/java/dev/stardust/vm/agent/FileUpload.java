@@ -1,7 +1,7 @@
 package dev.stardust.vm.agent;
 
-import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.ClusterInterface;
@@ -74,8 +75,6 @@ public record PackedVm(
 
     /** Limits kernels, initrds and modules, because they are written to host files before use. */
     public static final long MOST_BOOT_BYTES = 1 << 30;
-
-    private static final long MOST_STATE_BYTES = 15 << 20;
 
     /** The size by which a save of persistent memory may exceed twice the limit of the regions. */
     private static final long SAVE_OVERHEAD_MIB = 64;
@@ -454,7 +453,7 @@ public record PackedVm(
         requireOwnVolumes();
         parts().forEach(part -> requireId(part.manifest()));
         if (hasMemory()) {
-            requireId(vm.state());
+            requireId(state().id());
             require(vm.hypervisor() != Hypervisor.AUTO);
         }
     }
@@ -544,6 +543,10 @@ public record PackedVm(
         }
     }
 
+    private StoredState state() {
+        return StoredState.of(vm.state(), vm.hypervisor());
+    }
+
     /** A manifest and the maximum size of its content. */
     private record Part(String manifest, long mostBytes) {}
 
@@ -563,8 +566,8 @@ public record PackedVm(
             all.add(new Part(vm.extras().regions().manifest(), maxMib << 20));
         }
         if (hasMemory()) {
-            if (vm.hypervisor().has(Capability.LARGE_STATE)) {
-                all.add(new Part(vm.state(), MOST_STATE_BYTES));
+            if (state().isManifest()) {
+                all.add(new Part(state().id(), StoredState.MAX_BYTES));
             }
             all.add(new Part(vm.memory(), (long) vm.mappedMib() << 20));
         }
@@ -580,8 +583,8 @@ public record PackedVm(
     /** Returns the VM's distinct chunks, in the order in which starting the VM needs them. */
     Set<ChunkId> chunks(ChunkSource source) throws IOException {
         Set<ChunkId> all = new LinkedHashSet<>();
-        if (hasMemory() && !vm.hypervisor().has(Capability.LARGE_STATE)) {
-            all.add(ChunkId.ofHex(vm.state()));
+        if (hasMemory() && !state().isManifest()) {
+            all.add(ChunkId.ofHex(state().id()));
         }
         for (Part part : parts()) {
             ManifestStore.forEach(

@@ -12,7 +12,7 @@ import java.util.List;
  * It is immutable, because clones depend on it.
  *
  * @param memory id of the RAM manifest, hex
- * @param state id of the chunk with the vCPU and device state, hex; for QEMU, the id of a manifest
+ * @param state the reference to the vCPU and device state; see {@link StoredState}
  * @param memoryMib RAM size
  * @param cpus vCPUs
  * @param disks disks in order

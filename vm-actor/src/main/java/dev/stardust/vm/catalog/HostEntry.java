@@ -119,6 +119,7 @@ public record HostEntry(
                     "persistent memory",
                     vm -> vm.extras().persistentMemory() != null),
             new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.extras().shape().equals(Shape.DEFAULT)),
+            new Feature(HARDWARE_LEVEL, "snapshots of this many vCPUs", vm -> StoredState.hasPrefix(vm.state())),
             new Feature(STORAGE_LEVEL, "deduplication", vm -> vm.extras().setsDedup()),
             new Feature(RESILIENCE_LEVEL, "replicated disks", vm -> vm.extras().replicatesDisks()),
             new Feature(APPLICATION_LEVEL, "cluster secrets", vm -> !workloadOf(vm)

@@ -10,7 +10,6 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.ring.RingSnapshot;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
@@ -181,7 +180,8 @@ public final class Roots {
 
     private void state(String memory, String state, Hypervisor of, String who) {
         manifest(memory, who);
-        put(of.has(Capability.LARGE_STATE) ? MANIFEST : CHUNK, state, who);
+        StoredState stored = StoredState.of(state, of);
+        put(stored.isManifest() ? MANIFEST : CHUNK, stored.id(), who);
     }
 
     private void files(String who, StoredFile... files) {

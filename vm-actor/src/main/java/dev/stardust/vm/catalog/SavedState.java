@@ -8,7 +8,7 @@ import java.util.Optional;
  * <p>Internal: not part of the supported API.
  *
  * @param memory the id of the memory's manifest, in hex
- * @param deviceState the id of the saved CPU and device state, in hex; see {@link BaseEntry#state}
+ * @param deviceState the reference to the saved CPU and device state; see {@link StoredState}
  */
 public record SavedState(String memory, String deviceState) {
     /** Returns the state that a snapshot holds or that a VM resumes from, or empty if the spec has no saved memory. */

@@ -33,7 +33,7 @@ public enum Capability {
     AGENT_PORT,
     /** Each machine runs in a child process of its worker. */
     CHILD_PROCESS,
-    /** A saved device state can exceed one chunk, and is stored as a manifest. */
+    /** A saved device state is always stored as a manifest. */
     LARGE_STATE,
     /** A guest can be paused. */
     PAUSE,

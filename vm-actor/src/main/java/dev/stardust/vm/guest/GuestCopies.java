@@ -1,8 +1,8 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -47,7 +47,7 @@ public final class GuestCopies {
         private final String vm;
         private final Request order;
         private final Path spool;
-    private final HoleFinder holes = new HoleFinder();
+        private final HoleFinder holes = new HoleFinder();
         private CompletableFuture<Long> transfer;
         private long usedMs;
 

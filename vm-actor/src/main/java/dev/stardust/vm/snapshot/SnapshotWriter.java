@@ -1,13 +1,8 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.DiskData;
-import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkTier;
@@ -16,15 +11,13 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.volume.LayerSealer;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -99,7 +92,9 @@ final class SnapshotWriter {
                 : ExportedMemory.store(export.folder(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);
         String memory =
                 exported == null ? null : exported.manifest().write(sink).hex();
-        String state = options.savesState() ? state(export, vm, sink) : null;
+        String state = options.savesState()
+                ? StoredState.write(export.state().bytes(), host.assigned(vm).hypervisor(), sink)
+                : null;
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.disks().size(); i++) {
             ResolvedSpec.Disk disk = vm.disks().get(i);
@@ -120,26 +115,6 @@ final class SnapshotWriter {
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
         return new Snapshot(
                 now, sink.storedBytes(), export.pausedUs(), exported == null ? null : exported.copiedBytes());
-    }
-
-    /**
-     * The device state of Stardust's own VMM fits in one chunk. QEMU's state is larger and is stored as a file with a
-     * manifest.
-     */
-    private String state(Export export, ResolvedSpec vm, ChunkSink sink) throws IOException {
-        byte[] state = export.state().bytes();
-        if (host.assigned(vm).hypervisor().has(Capability.LARGE_STATE)) {
-            Path file = Files.write(export.folder().resolve("state"), state);
-            try (DiskData data = RawFile.ofFile(file)) {
-                return new ImageImporter(sink)
-                        .importImage(data, false, Progress.NONE)
-                        .root()
-                        .hex();
-            }
-        }
-        ChunkId id = Blake3.hash(state);
-        sink.put(id, direct(state));
-        return id.hex();
     }
 
     private ChunkId disk(ResolvedSpec vm, int index, Export export, Keeping options, ChunkSink sink)
@@ -163,9 +138,5 @@ final class SnapshotWriter {
     private ChunkId seal(Export export, int index, Keeping options, ChunkSink sink) throws IOException {
         DiskLayers layers = HostDisks.layers(export.links(), index);
         return options.savesDisks() ? sealer.seal(layers, sink) : sealer.fingerprint(layers);
-    }
-
-    private static ByteBuffer direct(byte[] bytes) {
-        return ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
     }
 }

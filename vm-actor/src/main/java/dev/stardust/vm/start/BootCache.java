@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StoredState;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -78,6 +79,7 @@ public final class BootCache {
                 .pausedUs(pausedUs)
                 .build();
         return catalog.change("saving a cached boot", picture -> {
+            StoredState.requireReadable(shared.state(), picture);
             List<Op> then = new ArrayList<>(List.of(Kind.BOOTS.put(key, entry)));
             Map<String, SnapshotEntry> all = picture.all(Kind.BOOTS);
             all.entrySet().stream()

@@ -2,7 +2,6 @@ package dev.stardust.vm.start;
 
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.PatchedManifest;
@@ -12,7 +11,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -36,9 +35,6 @@ import java.util.concurrent.CompletionStage;
  * <p>Internal: not part of the supported API.
  */
 public final class SavedMemories {
-    /** The state must fit in one frame of the worker protocol. */
-    private static final long MAX_STATE_BYTES = 15 << 20;
-
     private static final String SUFFIX = ".mem";
     private static final int MAX_UNUSED = 8;
 
@@ -199,26 +195,8 @@ public final class SavedMemories {
         Set<String> memories() throws IOException;
     }
 
-    /**
-     * Fetches the device state. QEMU's is stored as a file with a manifest, and that of Stardust's own VMM as one
-     * chunk.
-     */
+    /** Fetches the vCPU and device state. */
     public MachineState state(SavedState saved, Hypervisor savedBy) throws IOException {
-        ChunkId id = ChunkId.ofHex(saved.deviceState());
-        return new MachineState(
-                savedBy.has(Capability.LARGE_STATE) ? whole(ManifestFiles.fetch(chunks, id)) : chunks.fetch(id));
-    }
-
-    private byte[] whole(Manifest manifest) throws IOException {
-        if (manifest.sizeBytes() > MAX_STATE_BYTES) {
-            throw new IOException("the saved device state has " + manifest.sizeBytes() + " bytes, but the limit is "
-                    + MAX_STATE_BYTES);
-        }
-        byte[] bytes = new byte[(int) manifest.sizeBytes()];
-        for (int i = 0; i < manifest.count(); i++) {
-            byte[] chunk = chunks.fetch(manifest.id(i));
-            System.arraycopy(chunk, 0, bytes, (int) manifest.offset(i), chunk.length);
-        }
-        return bytes;
+        return new MachineState(StoredState.of(saved.deviceState(), savedBy).read(chunks));
     }
 }

@@ -1,9 +1,9 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.libc.JvmOptions;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.hypervisor.sandbox.Confinement;
 import dev.stardust.vm.process.RunsIn;

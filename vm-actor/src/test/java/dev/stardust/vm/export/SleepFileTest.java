@@ -41,7 +41,7 @@ class SleepFileTest {
 
     @Test
     void anEncryptedFileIsReadOnlyIfItIsIntact() throws IOException {
-        byte[] content = new byte[2 * SleepFile.PIECE_BYTES + 5];
+        byte[] content = new byte[5 * SleepFile.PIECE_BYTES + 5]; // More than the state of 32 vCPUs.
         new Random(1).nextBytes(content);
         SleepFile.encrypt(Files.write(data.resolve("state"), content));
         assertFalse(Files.exists(data.resolve("state")));

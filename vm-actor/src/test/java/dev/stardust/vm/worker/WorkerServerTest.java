@@ -73,9 +73,11 @@ class WorkerServerTest {
         byte[] state =
                 ask(client, "saveState", new Protocol.Vm("a", 1)).path("state").binaryValue();
         ask(client, "create", spec("b"));
-        ask(client, "restoreState", new Protocol.RestoreState("b", 1, new byte[] {1, 2}));
+        byte[] of32Vcpus = new byte[1_200_000];
+        new Random(1).nextBytes(of32Vcpus);
+        ask(client, "restoreState", new Protocol.RestoreState("b", 1, of32Vcpus));
         assertArrayEquals(
-                new byte[] {1, 2},
+                of32Vcpus,
                 ask(client, "saveState", new Protocol.Vm("b", 1)).path("state").binaryValue());
         assertEquals("x=1", new String(state, java.nio.charset.StandardCharsets.UTF_8));
         ask(client, "destroy", new Protocol.Vm("a", 1));
