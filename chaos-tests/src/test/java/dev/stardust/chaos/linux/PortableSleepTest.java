@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -11,6 +12,8 @@ import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -144,6 +148,33 @@ class PortableSleepTest {
         cli("kill sleeper").ok();
         cli("start sleeper").ok();
         pair.shell(VM, "test ! -e /dev/shm/page");
+    }
+
+    @Test
+    @Tag("soak")
+    void aVmThatTheCpuNoLongerFitsStopsAndBootsFromItsDisks() throws Exception {
+        cli("run -d --name sleeper --host node-1 --hypervisor qemu busybox sleep 9999")
+                .ok();
+        pair.shell(VM, "echo kept | tee /file /dev/shm/page");
+        cli("sleep sleeper").ok();
+        addUnknownCpuFeatures(image().resolve("saved/state"));
+        cli("exec sleeper true").refused(125, "stardust restart sleeper");
+        assertState("sleeping");
+        cli("stop sleeper").ok();
+        assertState("stopped");
+        cli("start sleeper").ok();
+        assertEquals("kept\n", pair.shell(VM, "test ! -e /dev/shm/page && cat /file"));
+    }
+
+    /** Edits a state of QEMU, whose header of 28 bytes ends with a checksum of the rest. */
+    private static void addUnknownCpuFeatures(Path file) throws IOException {
+        byte[] state = Files.readString(file, ISO_8859_1)
+                .replace("\"1.0.ECX=", "\"9.0.ECX=")
+                .getBytes(ISO_8859_1);
+        CRC32C checksum = new CRC32C();
+        checksum.update(state, 28, state.length - 28);
+        ByteBuffer.wrap(state).order(ByteOrder.LITTLE_ENDIAN).putInt(24, (int) checksum.getValue());
+        Files.write(file, state);
     }
 
     @Test
