@@ -79,7 +79,21 @@ public record CpuFeatureSet(String hypervisor, String vendor, int addressBits, M
     /** Returns the features that both sets have. */
     public CpuFeatureSet commonWith(CpuFeatureSet other) {
         return new CpuFeatureSet(hypervisor, vendor, Math.min(addressBits, other.addressBits), words)
-                .map((key, bits) -> bits & other.bits(key));
+                .map((key, bits) -> key.equals(FeatureWord.CAPABILITIES.key)
+                        ? commonCapabilities(bits, other.bits(key))
+                        : bits & other.bits(key));
+    }
+
+    /** An immune CPU lacks the bit of the remedy, which the guest still needs for the other CPU. */
+    private static long commonCapabilities(long one, long other) {
+        long common = one & other;
+        for (Map.Entry<Long, Long> remedy : FeatureWord.IMMUNITY_BY_REMEDY.entrySet()) {
+            long immunity = remedy.getValue();
+            if ((one & immunity) == immunity || (other & immunity) == immunity) {
+                common |= ((one & immunity) == immunity ? other : one) & remedy.getKey();
+            }
+        }
+        return common;
     }
 
     /** Returns the features that {@link FeatureWord} lists. */

@@ -125,6 +125,9 @@ enum FeatureWord {
     /** RSBA and RRSBA: the bits of IA32_ARCH_CAPABILITIES that report a weakness. */
     static final long WEAKNESSES = 1 << 2 | 1 << 19;
 
+    /** FB_CLEAR and RFDS_CLEAR of that MSR, each with the bits of a CPU that does not need it. */
+    static final Map<Long, Long> IMMUNITY_BY_REMEDY = Map.of(1L << 17, 7L << 13, 1L << 28, 1L << 27);
+
     /** Intel's mitigation bits in {@link #EXTENDED_EDX}. Some kernels also report them on AMD, beside AMD's own. */
     static final long INTEL_MITIGATIONS = 1 << 26 | 1 << 27 | 1 << 29 | 1L << 31;
 

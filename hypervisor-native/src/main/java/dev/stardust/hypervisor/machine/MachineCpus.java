@@ -53,7 +53,12 @@ final class MachineCpus {
         this.topology = topology;
         this.host = host;
         this.features = features;
-        Cpuid model = template.applyTo(host);
+        Cpuid model;
+        try {
+            model = template.applyTo(host);
+        } catch (KvmException e) {
+            throw MachineException.incompatibleCpu(e.getMessage());
+        }
         Cpuid offered = features == null ? model : model.limitedTo(features);
         topology.cpus().forEach(id -> vcpus.put(id, create(id, offered)));
     }

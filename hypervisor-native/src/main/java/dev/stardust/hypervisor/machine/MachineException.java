@@ -26,7 +26,7 @@ public final class MachineException extends RuntimeException {
         return refusal;
     }
 
-    /** Returns whether a restore has failed because of this host's CPU or kernel. Internal: not part of the supported API. */
+    /** Returns whether a machine has failed because of this host's CPU or kernel. Internal: not part of the supported API. */
     public static boolean isIncompatibleCpu(Throwable failure) {
         return failure != null
                 && ((failure instanceof MachineException e && e.incompatibleCpu)

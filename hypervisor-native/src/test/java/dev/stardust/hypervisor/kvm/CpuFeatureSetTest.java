@@ -95,6 +95,15 @@ class CpuFeatureSetTest {
     }
 
     @Test
+    void aGuestKeepsTheRemedyThatOnlyOneHostNeeds() {
+        CpuFeatureSet immune = FUTURE.features().withCapabilities(1 << 27);
+        CpuFeatureSet patched = FUTURE.features().withCapabilities(1 << 28);
+        assertEquals(1 << 28, immune.commonWith(patched).capabilities());
+        assertEquals(1 << 28, patched.commonWith(immune).capabilities());
+        assertEquals(0, patched.commonWith(patched.withCapabilities(0)).capabilities());
+    }
+
+    @Test
     void aKernelUpdateThatRemovesOnlyHintsOrDuplicatesStrandsNoGuest() {
         assertNull(FUTURE.missingOn(without(FUTURE, 7, 0, 0, 1 << 9, 0, 1 << 4)));
         assertNull(everything(AMD).missingOn(without(everything(AMD), 7, 0, 0, 0, 0, 1 << 26)));

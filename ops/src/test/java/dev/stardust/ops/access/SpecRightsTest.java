@@ -59,7 +59,7 @@ class SpecRightsTest {
 
     /** No request can set these. They come from an image, or from a snapshot or a trusted bundle that the caller may use. */
     private static final String RESOLVED =
-            "base memory state disks.manifest disks.image disks.wanted extras.volumes.content linux.";
+            "base memory state cpus.features disks.manifest disks.image disks.wanted extras.volumes.content linux.";
 
     /** Checked, or usable only together with a checked field. */
     private static final String REACHING =

@@ -153,6 +153,7 @@ class CopiedSettingsTest {
             entry("asked", "a digest of the deployment file"),
             entry("command", "a digest of the deployment file"),
             entry("at", "the VM's history"),
+            entry("spec.cpus.features", "the host chooses them at each boot"),
             entry("first", "the VM's history"),
             entry("drift", "the VM's history"),
             entry("revision", "the progress of a deploy"),

@@ -340,6 +340,7 @@ public final class DeploymentPlan {
                 vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet());
         if (step.before() == null) {
             return Demand.of(picture, vm, vm.spec().needs())
+                    .starting(picture, vm.spec())
                     .bound(vm.host(), itsVolumes)
                     .liking(holders.of(vm));
         }

@@ -5,6 +5,8 @@ import dev.stardust.vm.catalog.CpuFit;
 import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Rules;
 import java.util.Comparator;
@@ -119,8 +121,7 @@ public record Demand(
                 other == null ? Map.of() : Map.of(other.host(), BESIDE),
                 LeftBehind.hostsOf(picture, name),
                 host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)),
-                CpuNeed.of(picture, vm),
-                CpuFit.refusalsOfSaved(picture, vm.spec()).andThen(Optional::isEmpty)::apply);
+                CpuNeed.of(picture, vm));
     }
 
     /**
@@ -146,6 +147,36 @@ public record Demand(
                 any.resumesOn);
     }
 
+    /**
+     * Returns a copy for a VM that starts with this spec. A host that would refuse its saved memory is the last choice,
+     * or no choice if the VM has nothing to boot instead. Internal: not part of the supported API.
+     */
+    public Demand starting(Picture picture, ResolvedSpec spec) {
+        if (StartSource.of(spec).isColdBoot()) {
+            return this;
+        }
+        Function<String, Optional<String>> refusals =
+                CpuFit.refusals(picture, spec, spec.cpus().features());
+        boolean canBoot = spec.linux() != null || spec.boot().kernel() != null;
+        return new Demand(
+                vm,
+                mibOn,
+                host,
+                hypervisor,
+                group,
+                volumes,
+                rules,
+                liking,
+                shunned,
+                canBoot ? unfitOn : alsoUnfit(refusals),
+                cpus,
+                id -> refusals.apply(id).isEmpty());
+    }
+
+    private Function<String, Optional<String>> alsoUnfit(Function<String, Optional<String>> more) {
+        return id -> unfitOn.apply(id).or(() -> more.apply(id));
+    }
+
     /** Returns a copy for the live migration of a guest with this status. Internal: not part of the supported API. */
     public Demand migrating(Picture picture, VmView guest) {
         Function<String, Optional<String>> refusals =
@@ -160,7 +191,7 @@ public record Demand(
                 rules,
                 liking,
                 shunned,
-                id -> unfitOn.apply(id).or(() -> refusals.apply(id)),
+                alsoUnfit(refusals),
                 cpus);
     }
 

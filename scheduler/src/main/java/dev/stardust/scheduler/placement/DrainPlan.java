@@ -5,7 +5,6 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.CpuFit;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -25,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -246,14 +244,10 @@ public final class DrainPlan {
         if (view == null) {
             return MovePlan.Restart.IF_NEEDED;
         }
-        Function<String, Optional<String>> refusals =
-                CpuFit.refusals(picture, picture.vms().get(view.name()).spec(), view.cpuFeatures());
+        Demand live = Demand.of(picture, picture.vms().get(view.name()), "").migrating(picture, view);
         boolean cannotMigrate =
                 (drain.mustRestart() != null && drain.mustRestart().contains(view.name()))
-                        || hosts.stream()
-                                .noneMatch(other -> other.closed().isEmpty()
-                                        && other.hypervisors().contains(view.hypervisorName())
-                                        && refusals.apply(other.id()).isEmpty());
+                        || hosts.stream().allMatch(other -> other.obstacle(live).isPresent());
         return cannotMigrate && mayRestart(view.name()) ? MovePlan.Restart.ALWAYS : MovePlan.Restart.IF_NEEDED;
     }
 

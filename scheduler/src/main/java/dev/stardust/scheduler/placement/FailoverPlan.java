@@ -64,6 +64,7 @@ public final class FailoverPlan {
                     looking.put(vm, step);
                     demands.add(
                             Demand.of(picture, step.entry(), step.entry().spec().needs())
+                                    .starting(picture, step.entry().spec())
                                     .liking(portsTaken(picture, step.entry().spec())));
                 }
             }

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.placement;
 
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -59,7 +60,7 @@ final class MixedCpusTest {
                     new HostEntry(
                             name,
                             HostAddress.ofPortBase("127.0.0.1", 7700),
-                            8192 >> i,
+                            8192 >> (2 * i),
                             2,
                             List.of(Hypervisor.KVM, Hypervisor.QEMU),
                             true,
@@ -128,7 +129,7 @@ final class MixedCpusTest {
 
     @Test
     void aDrainKeepsAGuestThatFitsNowhereUnlessItMayRestartIt() {
-        Picture picture = cluster("host", NEW, OLD);
+        Picture picture = cluster("host", NEW, OLD, OLD, OLD, NEW); // The last host is too small.
         assertEquals(
                 DrainPlan.Fate.STAYS,
                 DrainPlan.of(picture, "a", guest("running", NEW), 1).get(0).fate());
@@ -150,13 +151,15 @@ final class MixedCpusTest {
                 .state("cd".repeat(32))
                 .build()
                 .withCpuFeatures(CpuFeatureSet.parse(NEW));
-        assertEquals("c", place(cluster("host", OLD, OLD, NEW), clone));
-        assertEquals(
-                place(cluster("host", OLD, OLD, NEW), clone.booting()), place(cluster("host", OLD, OLD, OLD), clone));
+        assertInstanceOf(Decision.Refused.class, place(cluster("host", OLD, OLD), clone), "it has no kernel");
+        ResolvedSpec bootable = clone.withBoot(Json.read("{\"kernel\": \"/vmlinuz\"}", Boot.class));
+        assertEquals("c", ((Decision.Placed) place(cluster("host", OLD, OLD, NEW), bootable)).hostId());
+        assertInstanceOf(Decision.Placed.class, place(cluster("host", OLD, OLD), bootable));
     }
 
-    private static String place(Picture picture, ResolvedSpec vm) {
-        return ((Decision.Placed) new Placer(HostView.of(picture)).place(Demand.of(picture, entry(vm), ""))).hostId();
+    private static Decision place(Picture picture, ResolvedSpec vm) {
+        return new Placer(HostView.of(picture))
+                .place(Demand.of(picture, entry(vm), "").starting(picture, vm));
     }
 
     private static ResolvedSpec boot(ResolvedSpec vm, String host, Picture picture) {

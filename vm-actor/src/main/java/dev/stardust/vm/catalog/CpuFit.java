@@ -28,12 +28,6 @@ public final class CpuFit {
         return host -> picture.find(Kind.HOSTS, host).flatMap(entry -> refusal(entry, vm, guest));
     }
 
-    /** Like {@link #refusals}, for the saved memory from which a VM starts. */
-    public static Function<String, Optional<String>> refusalsOfSaved(Picture picture, ResolvedSpec vm) {
-        return refusals(
-                picture, vm, StartSource.of(vm).isColdBoot() ? null : vm.cpus().features());
-    }
-
     private static Optional<String> refusal(HostEntry host, ResolvedSpec vm, CpuFeatureSet guest) {
         if (vm.linux() != null && guest.hypervisor().equals(Hypervisor.KVM.label()) && host.vmmProblem() != null) {
             return Optional.of("cannot run Linux on Stardust's VMM (" + host.vmmProblem() + ")");

@@ -90,7 +90,7 @@ public final class QemuCpu {
         return flags().stream()
                 .filter(flag -> !kept.contains(flag) && !WEAKNESSES.contains(flag))
                 .map(flag -> "," + flag + "=off")
-                .collect(Collectors.joining("", ",host-phys-bits-limit=" + features.addressBits(), ""));
+                .collect(Collectors.joining("", ",pmu=off,host-phys-bits-limit=" + features.addressBits(), ""));
     }
 
     /** QEMU refuses a name that it does not know, and each version knows others. */

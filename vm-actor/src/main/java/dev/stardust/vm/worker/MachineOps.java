@@ -149,8 +149,7 @@ final class MachineOps implements AutoCloseable {
                     try {
                         return add(build(spec));
                     } catch (IOException e) {
-                        throw new CompletionException(
-                                new WorkerException(WorkerException.Code.MACHINE, e.getMessage(), e));
+                        throw new CompletionException(WorkerException.ofMachine(e.getMessage(), e));
                     } finally {
                         table.releaseName(spec.vm());
                     }

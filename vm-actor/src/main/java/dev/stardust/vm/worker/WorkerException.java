@@ -36,7 +36,7 @@ public final class WorkerException extends RuntimeException {
         LOST,
         /** An unexpected error, which indicates a bug. */
         INTERNAL,
-        /** This host's CPU or kernel cannot run the guest whose state was to be loaded. */
+        /** This host's CPU or kernel cannot run the guest. */
         INCOMPATIBLE_CPU
     }
 
@@ -65,6 +65,12 @@ public final class WorkerException extends RuntimeException {
         return new WorkerException(Code.MACHINE, doing + ": " + Causes.text(cause), cause);
     }
 
+    /** Wraps a failure to create a machine or to load its state. Internal: not part of the supported API. */
+    public static WorkerException ofMachine(String message, Throwable cause) {
+        return new WorkerException(
+                MachineException.isIncompatibleCpu(cause) ? Code.INCOMPATIBLE_CPU : Code.MACHINE, message, cause);
+    }
+
     /** Unwraps the failure of a stage and converts it to a WorkerException. */
     static WorkerException of(Throwable failure) {
         Throwable cause = Causes.of(failure);
@@ -72,7 +78,7 @@ public final class WorkerException extends RuntimeException {
             return known;
         }
         return cause instanceof MachineException
-                ? new WorkerException(Code.MACHINE, cause.getMessage(), cause)
+                ? ofMachine(cause.getMessage(), cause)
                 : new WorkerException(Code.INTERNAL, cause.toString(), cause);
     }
 }

@@ -6,7 +6,6 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.machine.LocalMachine;
-import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.export.MoveOps;
@@ -86,12 +85,7 @@ public final class MoveHandlers {
                 work.on(vm, args);
                 return WorkerCodec.emptyBody();
             } catch (IOException | RuntimeException e) {
-                throw new WorkerException(
-                        MachineException.isIncompatibleCpu(e)
-                                ? WorkerException.Code.INCOMPATIBLE_CPU
-                                : WorkerException.Code.MACHINE,
-                        Causes.text(e),
-                        e);
+                throw WorkerException.ofMachine(Causes.text(e), e);
             }
         });
     }
