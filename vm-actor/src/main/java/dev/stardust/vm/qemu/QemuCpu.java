@@ -14,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -26,7 +28,7 @@ import java.util.stream.Stream;
 public final class QemuCpu {
     static final String HOST_MODEL = "host,migratable=on";
 
-    private static final String FLAGS_HEADING = "Recognized CPUID flags:";
+    private static final Pattern FLAGS = Pattern.compile("Recognized CPUID flags:(.*)", Pattern.DOTALL);
 
     /** Hiding a weakness would make the guest skip a mitigation. */
     private static final Set<String> WEAKNESSES = Set.of("rsba", "rrsba");
@@ -96,15 +98,11 @@ public final class QemuCpu {
     /** QEMU refuses a name that it does not know, and each version knows others. */
     private static List<String> flags() throws IOException {
         if (flags == null) {
-            String help = run("", "-cpu", "help");
-            int at = help.indexOf(FLAGS_HEADING);
-            if (at < 0) {
+            Matcher help = FLAGS.matcher(run("", "-cpu", "help"));
+            if (!help.find()) {
                 throw new IOException("'" + Programs.QEMU + " -cpu help' lists no CPU features");
             }
-            flags = Stream.of(
-                            help.substring(at + FLAGS_HEADING.length()).strip().split("\\s+"))
-                    .distinct()
-                    .toList();
+            flags = Stream.of(help.group(1).strip().split("\\s+")).distinct().toList();
         }
         return flags;
     }
