@@ -11,6 +11,7 @@
 #include "persistent/persistent.h"
 #include "resolver.h"
 #include "root.h"
+#include "selftest.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -145,6 +146,9 @@ static bool boot_own(char **arguments, char **variables) {
     modules_read();
     enum drivers wanted = cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL;
     modules_for_devices(wanted, cmdline_word("stardust.parallel") != NULL);
+    if (cmdline_word("stardust.selftest") != NULL) {
+        selftest_run(true);
+    }
     if (!root_mount()) {
         return false;
     }

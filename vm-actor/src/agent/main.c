@@ -18,6 +18,7 @@
 #include "poll.h"
 #include "power.h"
 #include "secrets.h"
+#include "selftest.h"
 #include "sharing/sharing.h"
 #include "ssh/ssh.h"
 
@@ -169,6 +170,9 @@ int main(int count, char **arguments) {
     }
     if (count == 3 && strcmp(arguments[1], "--check") == 0) {
         return atoi(arguments[2]) == 0 || network_answers((uint16_t)atoi(arguments[2])) ? 0 : 1;
+    }
+    if (count == 2 && strcmp(arguments[1], "--vectors") == 0) {
+        selftest_run(false);
     }
     if (count >= 3 && strcmp(arguments[1], "--behind") == 0) {
         return start_behind(arguments + 2);

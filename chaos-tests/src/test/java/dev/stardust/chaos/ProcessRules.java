@@ -32,6 +32,7 @@ final class ProcessRules {
             // These name the main class of a worker process, or run a worker in the node's process.
             "ops.node.ClusterSession -> ops.node.WorkerMain",
             "ops.node.EmbeddedNode -> ops.node.WorkerMain",
+            "vm.selftest.SelfTestProcess -> vm.selftest.SelfTestMain",
             "vm.worker.InProcessWorkers -> vm.worker.WorkerOp",
             "vm.worker.InProcessWorkers -> vm.worker.WorkerRuntime");
 

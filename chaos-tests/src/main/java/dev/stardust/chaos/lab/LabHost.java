@@ -85,7 +85,8 @@ public final class LabHost implements AutoCloseable {
      * @param content the directory that is copied to {@code /lab}
      * @param ports TCP ports on this machine's loopback that lead to the same ports on the lab's
      */
-    public static LabHost start(Path directory, Path console, Path content, List<Integer> ports) throws IOException {
+    public static LabHost start(LabQemu emulator, Path directory, Path console, Path content, List<Integer> ports)
+            throws IOException {
         LabLinux linux = LabLinux.withAllDrivers(LabCache.ofUser());
         new LabInitramfs(linux).writeForLab(directory.resolve("initramfs"), "host-init.sh", MODULES);
         Path shared = Files.createDirectory(directory.resolve("shared")).toRealPath();
@@ -106,7 +107,7 @@ public final class LabHost implements AutoCloseable {
                         content.toString(),
                         disk.toString()));
         Files.deleteIfExists(console);
-        Process qemu = new ProcessBuilder(command(linux, console, ports))
+        Process qemu = new ProcessBuilder(command(emulator, linux, console, ports))
                 .directory(directory.toFile())
                 .redirectError(ProcessBuilder.Redirect.appendTo(console.toFile()))
                 .start();
@@ -126,13 +127,15 @@ public final class LabHost implements AutoCloseable {
         }
     }
 
-    private static List<String> command(LabLinux linux, Path console, List<Integer> ports) {
+    private static List<String> command(LabQemu emulator, LabLinux linux, Path console, List<Integer> ports)
+            throws IOException {
         StringBuilder network = new StringBuilder("user,id=net,restrict=on,ipv6=off");
         for (int port : ports) {
             network.append(",hostfwd=tcp:127.0.0.1:%d-:%d".formatted(port, port + RELAY_OFFSET));
         }
         String log = console.toAbsolutePath().toString().replace(",", ",,");
-        List<String> command = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "--", "qemu-system-x86_64"));
+        List<String> command = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "--"));
+        command.addAll(emulator.command(LabCache.ofUser()));
         command.addAll(List.of("-M", "q35", "-nodefaults", "-display", "none", "-no-reboot"));
         command.addAll(List.of("-accel", "tcg,tb-size=512", "-icount", "shift=0,sleep=on"));
         command.addAll(List.of("-cpu", "EPYC,+svm,+npt", "-smp", "1", "-m", "2048"));

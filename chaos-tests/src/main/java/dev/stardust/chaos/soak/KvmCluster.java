@@ -6,6 +6,7 @@ import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.LabHost;
+import dev.stardust.chaos.lab.LabQemu;
 import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.ops.cli.ApiClient;
@@ -52,13 +53,19 @@ final class KvmCluster implements AutoCloseable {
     /** The nodes that a step starts with. */
     enum Layout {
         /** One node until {@link #addSecondNode}, because an idle node takes much of the lab's only CPU. */
-        GROWING(LIMIT),
+        GROWING(LIMIT, LabQemu.INSTALLED),
+        /** Like {@link #GROWING}, but guests can use AVX, and the first node runs the VMM's self-test. */
+        AVX(LIMIT.multipliedBy(2), LabQemu.DEBIAN_13),
+        /** Like {@link #AVX}, with a VMM that does not restore the vector registers. */
+        FAULTY_VMM(LIMIT.multipliedBy(2), LabQemu.DEBIAN_13),
         /** Two nodes. With three, their requests to each other time out. */
-        PAIR_WITH_TLS(LIMIT.multipliedBy(3));
+        PAIR_WITH_TLS(LIMIT.multipliedBy(3), LabQemu.INSTALLED);
 
         private final Duration limit;
+        private final LabQemu qemu;
 
-        Layout(Duration limit) {
+        Layout(Duration limit, LabQemu qemu) {
+            this.qemu = qemu;
             this.limit = limit;
         }
     }
@@ -82,10 +89,17 @@ final class KvmCluster implements AutoCloseable {
     void start() throws IOException, InterruptedException {
         Path data = Files.createDirectory(directory.resolve("data"));
         prepare(data);
+        if (layout == Layout.FAULTY_VMM) {
+            SelfTestSteps.writeFaultyClass(data.resolve("fault"));
+        }
         lab = LabHost.start(
-                directory, console, data, nodes.stream().map(Member::portBase).toList());
+                layout.qemu,
+                directory,
+                console,
+                data,
+                nodes.stream().map(Member::portBase).toList());
         workingDirectory = lab.shared();
-        if (layout == Layout.GROWING) {
+        if (layout != Layout.PAIR_WITH_TLS) {
             startNode(nodes.get(0), "member");
         } else {
             for (Member node : nodes) {
@@ -138,10 +152,18 @@ final class KvmCluster implements AutoCloseable {
         arguments.addAll(List.of("--port-base", Integer.toString(node.portBase()), "--token-file", "/lab/token"));
         // The lab's one CPU copies the last pages more slowly than any real host.
         arguments.addAll(List.of("--downtime-limit-ms", "10000"));
-        if (layout == Layout.PAIR_WITH_TLS) {
+        if (layout != Layout.GROWING) {
             arguments.addAll(List.of("--fast-boot", "off")); // Copying a cached boot to the other node would time out.
         }
-        String command = quoted(NodeProcess.builder(arguments).command());
+        List<String> java = new ArrayList<>(NodeProcess.builder(arguments).command());
+        // The self-test takes minutes here, so only the steps that check it run it.
+        boolean selfTest = layout.qemu == LabQemu.DEBIAN_13 && node.name().equals(FIRST);
+        java.add(1, "-Dstardust.selftest.limit.s=" + (selfTest ? LIMIT.toSeconds() : 0));
+        if (layout == Layout.FAULTY_VMM) {
+            int classPath = java.indexOf("-cp") + 1;
+            java.set(classPath, "/lab/fault:" + java.get(classPath));
+        }
+        String command = quoted(java);
         lab.shell("{ JAVA_TOOL_OPTIONS='%s' setsid %s; echo %s $?; } >/lab/%s.log 2>&1 &"
                 .formatted(LabHost.JAVA_OPTIONS, command, EXITED, node.name()));
     }
@@ -171,7 +193,7 @@ final class KvmCluster implements AutoCloseable {
                 local.add(2, ports);
             }
             local.form(FORM_MS);
-            if (layout == Layout.GROWING) {
+            if (layout != Layout.PAIR_WITH_TLS) {
                 local.add(2, ports);
             }
             nodes = local.members();
@@ -182,7 +204,7 @@ final class KvmCluster implements AutoCloseable {
                 cli(
                         "image import --name " + DensityWalk.NAME,
                         DaxImage.write(directory, 2).toString());
-            } else {
+            } else if (layout == Layout.PAIR_WITH_TLS) {
                 cli("cluster secure");
                 cli("cluster set rebalance off"); // Its migrations would collide with those of a step.
             }
@@ -310,7 +332,8 @@ final class KvmCluster implements AutoCloseable {
         try {
             return lab == null
                     ? "the lab did not start"
-                    : lab.shell("tail -n 300 /lab/*.log /lab/*/workers/*/log /lab/*/vms/*/*.log 2>/dev/null; true");
+                    : lab.shell(
+                            "tail -n 300 /lab/*.log /lab/*/self-test.json /lab/*/tmp/self-test/console /lab/*/workers/*/log /lab/*/vms/*/*.log 2>/dev/null; true");
         } catch (IOException e) {
             return e.getMessage();
         }

@@ -37,7 +37,9 @@ final class KvmSteps {
             new Step("persistent", KvmSteps::persistent),
             new Step("hotplug", KvmSteps::hotplug),
             new Step("density", KvmSteps::density),
-            new Step("network", NetworkWalk::run, Layout.PAIR_WITH_TLS));
+            new Step("network", NetworkWalk::run, Layout.PAIR_WITH_TLS),
+            new Step("avx", SelfTestSteps::avx, Layout.AVX),
+            new Step("fallback", SelfTestSteps::fallback, Layout.FAULTY_VMM));
 
     /** Creates a file that exists only in the guest's memory: a guest that still has it was resumed, not booted. */
     private static final String MARK_MEMORY = "echo resumed >/dev/mark";

@@ -83,7 +83,13 @@ final class BootCheck {
         String fix = up + " --hypervisor qemu";
         return host.hypervisors().linux().equals("qemu")
                 ? Finding.warning(
-                        check, message + "Linux guests already fall back to QEMU; the fix makes all guests use it", fix)
+                        check,
+                        message + "Linux guests already fall back to QEMU"
+                                + (host.hypervisors().kvm().linux() ? "" : "; the fix makes all guests use it"),
+                        // After a failed self-test, --hypervisor qemu would also take KVM from QEMU.
+                        host.hypervisors().kvm().linux()
+                                ? "stardust doctor --report stardust-report.txt  # attach the file to a bug report"
+                                : fix)
                 : Finding.error(
                         check,
                         message

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -13,12 +14,14 @@ import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.ops.setup.NodeConfig;
 import dev.stardust.ops.setup.ShellText;
+import dev.stardust.ops.setup.SystemFacts;
 import dev.stardust.ops.status.ClusterChecks;
 import dev.stardust.ops.status.StatusChecks;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -35,7 +38,7 @@ import picocli.CommandLine.Spec;
             "Check this host and its cluster, and print fixes.",
             "Checks KVM, QEMU, permissions, ports, firewall, disk, clock, certificates, versions, copies of chunks and the cluster network, and boots a small Linux on each hypervisor of the node. Without a node, checks only this host. Exits with 6 if a check reports an error."
         },
-        footer = {"stardust doctor", "stardust doctor --no-boot -o json"})
+        footer = {"stardust doctor", "stardust doctor --no-boot -o json", "stardust doctor --report report.txt"})
 final class DoctorCommand implements Callable<Integer> {
     private static final String THIS_MACHINE = "this machine";
 
@@ -52,6 +55,13 @@ final class DoctorCommand implements Callable<Integer> {
             description = "Wait this long for each boot, such as 30s or 5m (default: 2m).")
     private String bootTimeout;
 
+    @Option(
+            names = "--report",
+            paramLabel = "FILE",
+            description =
+                    "Also write the results and a description of each host to this file, for a bug report. It has host names and addresses, but no secrets.")
+    private Path reportFile;
+
     @Mixin
     private DataOption data;
 
@@ -65,6 +75,7 @@ final class DoctorCommand implements Callable<Integer> {
     private CommandSpec spec;
 
     private final List<Row> rows = new ArrayList<>();
+    private final BugReport report = new BugReport();
     private int bootTimeoutS;
     private boolean selectsNode;
 
@@ -90,7 +101,28 @@ final class DoctorCommand implements Callable<Integer> {
             }
         }
         output.print(spec.commandLine().getOut(), rows, this::show);
+        if (reportFile != null) {
+            writeReport();
+        }
         return count("error") == 0 ? 0 : CliException.REFUSED;
+    }
+
+    private void writeReport() {
+        report.add(THIS_MACHINE, SystemFacts.collect());
+        try {
+            Files.writeString(reportFile, report.text(rows));
+        } catch (IOException e) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "cannot write the report (" + Causes.text(e) + "). Give --report a file in a writable directory");
+        }
+        CliContext.current().err().println("Wrote the report to " + reportFile);
+    }
+
+    private Checks.HostReport checkHost(String name, ApiClient client) {
+        Checks.HostReport host = client.ask(Checks.HOST, null);
+        report.add(name, host.facts());
+        return host;
     }
 
     private String command(String name) {
@@ -157,7 +189,7 @@ final class DoctorCommand implements Callable<Integer> {
         Nodes.Self self;
         try {
             client = options.client();
-            self = client.ask(Nodes.SELF, null);
+            self = SelfTestStatus.await(() -> client.ask(Nodes.SELF, null));
         } catch (CliException e) {
             if (e.exitCode() == CliException.USAGE) {
                 throw e;
@@ -165,7 +197,7 @@ final class DoctorCommand implements Callable<Integer> {
             add(THIS_MACHINE, Finding.error("node", e.getMessage(), fix));
             return false;
         }
-        RemoteHostChecks.ofHost(() -> client.ask(Checks.HOST, null)).forEach(finding -> add(self.name(), finding));
+        RemoteHostChecks.ofHost(() -> checkHost(self.name(), client)).forEach(finding -> add(self.name(), finding));
         if (self.state().equals("standby")) {
             add(self.name(), Finding.error("node", "the node is in no cluster", command("up")));
             return true;
@@ -193,8 +225,8 @@ final class DoctorCommand implements Callable<Integer> {
             if (!host.state().equals("alive")) {
                 add(host.name(), ClusterChecks.absent(host));
             } else if (!host.id().equals(self.id())) {
-                RemoteHostChecks.ofHost(
-                                () -> options.at(host.address()).client().ask(Checks.HOST, null))
+                RemoteHostChecks.ofHost(() -> checkHost(
+                                host.name(), options.at(host.address()).client()))
                         .forEach(finding -> add(host.name(), finding));
             }
         }

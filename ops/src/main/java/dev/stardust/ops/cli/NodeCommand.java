@@ -121,6 +121,10 @@ final class NodeCommand {
                     "%-12s %s, accelerator %s%s%n",
                     "qemu", qemu.usable() ? "usable" : "not usable", qemu.accelerator(), because(qemu.why()));
             out.printf("%-12s on %s%n", "Linux runs", node.hypervisors().linux());
+            Nodes.SelfTest test = node.hypervisors().selfTest();
+            if (test != null) {
+                out.printf("%-12s %s%s%n", "self-test", test.state(), because(test.detail()));
+            }
             Nodes.Memory memory = answer.memory();
             if (memory != null) {
                 out.printf(

@@ -230,7 +230,7 @@ final class UpCommand implements Callable<Integer> {
     private void printNextSteps() throws IOException {
         ApiClient client = client();
         NodeConfig config = node.config();
-        Nodes.Self self = client.ask(Nodes.SELF, null);
+        Nodes.Self self = SelfTestStatus.await(() -> client.ask(Nodes.SELF, null));
         Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
         print("Node " + self.name() + " is up at " + self.address() + ", in a cluster of " + cluster.hosts()
                 + (cluster.hosts() == 1 ? " host." : " hosts."));
@@ -241,6 +241,7 @@ final class UpCommand implements Callable<Integer> {
                             : "This host cannot run Linux guests")
                     + "; '" + data.command("doctor") + "' shows why.");
         }
+        SelfTestStatus.notice(found, data.command("doctor")).ifPresent(UpCommand::print);
         print("");
         if (!NodeOptions.defaultsTo(config.address(), config.tokenFile())) {
             print("Use this node:  export STARDUST_NODE=" + config.address() + " STARDUST_TOKEN_FILE="

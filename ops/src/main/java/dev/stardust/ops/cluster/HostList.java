@@ -9,6 +9,7 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Lists the hosts of the cluster with their roles and states. */
@@ -62,7 +63,9 @@ public record HostList(Supplier<Member> node) {
                 view.freeMib(),
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
-                reason(member, picture, view, cutOff));
+                Stream.of(reason(member, picture, view, cutOff), entry.vmmProblem())
+                        .filter(text -> text != null && !text.isEmpty())
+                        .collect(Collectors.joining("; ")));
     }
 
     /** Returns why a host is not alive or accepts no VMs, or an empty text. */

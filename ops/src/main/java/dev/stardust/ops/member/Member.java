@@ -34,6 +34,7 @@ import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.guest.SecretStore;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.overlay.ClusterNetwork;
+import dev.stardust.vm.selftest.SelfTestResult;
 import dev.stardust.vm.worker.HostMemory;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -197,6 +198,7 @@ public final class Member implements AutoCloseable {
         components.add(checks).start();
         guardian.awaitInventory();
         memoryRuntime.start(components);
+        vms.selfTest().ifPresent(SelfTestRuntime::start);
     }
 
     private Set<String> hostsWithKeyStore() {
@@ -327,6 +329,11 @@ public final class Member implements AutoCloseable {
     /** Returns the hypervisors that are available on this host. */
     public Hypervisors hypervisors() {
         return vms.hypervisors();
+    }
+
+    /** Returns the state of the VMM's self-test, if this node runs one. Internal: not part of the supported API. */
+    public Optional<SelfTestResult> selfTest() {
+        return vms.selfTest().map(SelfTestRuntime::result);
     }
 
     public Identity identity() {

@@ -85,6 +85,7 @@ final class VmRuntime {
 
     private final Hypervisors hypervisors;
     private final LocalVmHost vmHost;
+    private final Optional<SelfTestRuntime> selfTest;
     private final ChunkBaseSaver saver;
     private final LeftMemories leftMemories;
     private final MovingDisks movingDisks;
@@ -108,9 +109,9 @@ final class VmRuntime {
         Path data = settings.data();
         Catalog catalog = member.catalog();
         ExecutorService blocking = member.blocking();
+        WorkerSettings workerSettings = workerSettings(workerMain);
         workers = components.add(Components.await(
-                "reconnecting to running workers",
-                Workers.open(workerSettings(workerMain), storage.machineEvents(), launcher)));
+                "reconnecting to running workers", Workers.open(workerSettings, storage.machineEvents(), launcher)));
         storage.machineEvents().checkDisksOf(workers);
         logs = new SerialLogs(DataLayout.vms(data), blocking);
         consoles = components.add(new Consoles(DataLayout.vms(data), blocking));
@@ -138,6 +139,9 @@ final class VmRuntime {
                 components.add(new LazyMemories(ringTier, storage.firstReads(), workers, settings.lazyFromBytes()));
         vmHost = components.add(
                 new LocalVmHost(data, ringTier, storage.disks(), lazy, workers, network, hypervisors, boots, blocking));
+        selfTest = SelfTestRuntime.applies(settings, hypervisors)
+                ? Optional.of(components.add(new SelfTestRuntime(member, vmHost.services(), workerSettings)))
+                : Optional.empty();
         clusterNetwork = components.add(new ClusterNetwork(
                 new ClusterNetwork.Host(
                         hostId,
@@ -230,6 +234,10 @@ final class VmRuntime {
 
     Replicas replicas() {
         return replicas;
+    }
+
+    Optional<SelfTestRuntime> selfTest() {
+        return selfTest;
     }
 
     Hypervisors hypervisors() {

@@ -26,6 +26,7 @@ import dev.stardust.ops.routes.MemberRoutes;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.selftest.SelfTestResult;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.time.Clock;
@@ -200,11 +201,14 @@ final class NodeService implements AutoCloseable {
                 identity.cluster(),
                 settings.bind() + ":" + settings.portBase(),
                 ProcessHandle.current().pid(),
-                now == null ? null : describe(now.hypervisors()));
+                now == null ? null : describe(now.hypervisors(), now.selfTest()));
     }
 
     /** Describes the hypervisors of this host, and why any are unusable. */
-    private static Nodes.Hypervisors describe(Hypervisors found) {
+    private static Nodes.Hypervisors describe(Hypervisors found, Optional<SelfTestResult> selfTest) {
+        boolean fallsBack = found.qemu().usable()
+                && selfTest.filter(test -> test.state() == SelfTestResult.State.FAILED)
+                        .isPresent();
         return new Nodes.Hypervisors(
                 new Nodes.Kvm(
                         found.kvm().usable(), found.kvm().linux(), found.kvm().why()),
@@ -212,7 +216,9 @@ final class NodeService implements AutoCloseable {
                         found.qemu().usable(),
                         found.qemu().accelerator().name().toLowerCase(Locale.ROOT),
                         found.qemu().why()),
-                found.kvm().linux() ? "kvm" : found.qemu().usable() ? "qemu" : "none");
+                found.kvm().linux() && !fallsBack ? "kvm" : found.qemu().usable() ? "qemu" : "none",
+                selfTest.map(test -> new Nodes.SelfTest(test.state().name().toLowerCase(Locale.ROOT), test.detail()))
+                        .orElse(null));
     }
 
     private CompletionStage<Made> init(boolean secure) {

@@ -1,6 +1,7 @@
 package dev.stardust.ops.resource;
 
 import java.util.List;
+import java.util.Map;
 
 /** The API operation with which {@code stardust doctor} checks a host. */
 public final class Checks {
@@ -16,8 +17,19 @@ public final class Checks {
      *
      * @param version the node's version and commit
      * @param timeMs the host's clock, in milliseconds since 1970
+     * @param facts descriptions of the host's hardware and software for a bug report, by name; the names may change
      */
-    public record HostReport(String version, long timeMs, List<Finding> findings) {}
+    public record HostReport(String version, long timeMs, List<Finding> findings, Map<String, String> facts) {
+        /** Older nodes report no facts. */
+        public HostReport {
+            facts = facts == null ? Map.of() : facts;
+        }
+
+        /** Creates a report without facts. */
+        public HostReport(String version, long timeMs, List<Finding> findings) {
+            this(version, timeMs, findings, Map.of());
+        }
+    }
 
     /**
      * The result of one check.

@@ -184,8 +184,22 @@ public final class Nodes {
      * The hypervisors that are available on a host.
      *
      * @param linux the hypervisor for Linux guests: {@code kvm}, {@code qemu} or {@code none}
+     * @param selfTest the self-test of Stardust's VMM; missing if the node runs none
      */
-    public record Hypervisors(Kvm kvm, Qemu qemu, @OneOf({"kvm", "qemu", "none"}) String linux) {}
+    public record Hypervisors(Kvm kvm, Qemu qemu, @OneOf({"kvm", "qemu", "none"}) String linux, SelfTest selfTest) {
+        /** Describes a host without a self-test. */
+        public Hypervisors(Kvm kvm, Qemu qemu, String linux) {
+            this(kvm, qemu, linux, null);
+        }
+    }
+
+    /**
+     * The state of the test with which a host proves that Linux runs on Stardust's VMM.
+     *
+     * @param state {@code running}, {@code passed}, {@code failed} or {@code undecided}
+     * @param detail what the test has checked, or why it has not passed
+     */
+    public record SelfTest(@OneOf({"running", "passed", "failed", "undecided"}) String state, String detail) {}
 
     /**
      * The state of KVM on a host.

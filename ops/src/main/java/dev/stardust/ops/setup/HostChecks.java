@@ -19,6 +19,7 @@ import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.network.firewall.FirewallCheck;
 import dev.stardust.vm.qemu.Programs;
 import dev.stardust.vm.qemu.QemuSupport;
+import dev.stardust.vm.selftest.SelfTestResult;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -57,6 +58,16 @@ public final class HostChecks {
                             member.isPresent() ? member.get().hypervisors() : probe(settings),
                             member.flatMap(Member::containerProblem)));
         }
+        Map<String, String> facts = SystemFacts.collect();
+        member.flatMap(Member::selfTest).ifPresent(test -> {
+            findings.add(
+                    1,
+                    new HostChecks(settings, HostChecks::output)
+                            .selfTest(test, member.orElseThrow().hypervisors().qemu()));
+            if (!test.log().isEmpty()) {
+                facts.put("self-test output", test.log());
+            }
+        });
         findings.add(Finding.ok("ports", "the node listens on " + new NodeConfig(settings).address()));
         int lost = member.map(node -> node.checks().progress().lostObjects()).orElse(0);
         if (lost > 0) {
@@ -65,7 +76,7 @@ public final class HostChecks {
                     "images, snapshots, volumes or VMs with lost chunks at this host's last check: " + lost,
                     "stardust cluster check  # names them; run it again after the repair"));
         }
-        return new Checks.HostReport(ProductVersion.text(), System.currentTimeMillis(), findings);
+        return new Checks.HostReport(ProductVersion.text(), System.currentTimeMillis(), findings, facts);
     }
 
     /** Checks the host from a command. If the node is {@code stopped}, its ports must be free. */
@@ -130,6 +141,29 @@ public final class HostChecks {
         return found.qemu().usable()
                 ? Finding.warning("kvm", why + ". Linux guests fall back to QEMU's slow emulation", fix)
                 : Finding.error("kvm", why + ". Linux guests cannot run without QEMU", fix);
+    }
+
+    Finding selfTest(SelfTestResult test, QemuSupport qemu) {
+        String check = "self-test";
+        return switch (test.state()) {
+            case PASSED -> Finding.ok(check, test.detail());
+            case RUNNING, UNDECIDED ->
+                Finding.warning(
+                        check,
+                        "Stardust's VMM is not tested yet: " + test.detail(),
+                        stardust("up") + "  # imports a default kernel if there is none; the node retries by itself");
+            case FAILED ->
+                qemu.usable()
+                        ? Finding.warning(
+                                check,
+                                test.detail() + ". New Linux guests run on QEMU instead",
+                                stardust("doctor") + " --report stardust-report.txt  # attach the file to a bug report")
+                        : Finding.error(
+                                check,
+                                test.detail() + ". Linux guests still use the VMM, because QEMU is missing",
+                                "sudo " + HostPackages.install("qemu-system-x86") + " && " + stardust("down") + " && "
+                                        + stardust("up"));
+        };
     }
 
     Finding qemu(Hypervisors found) {

@@ -12,6 +12,7 @@ import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
+import dev.stardust.vm.selftest.SelfTestResult;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -77,6 +78,13 @@ class HostChecksTest {
                         device));
         expect("ok", "", checks.kvm(new Hypervisors(KVM, QEMU), device));
         expect("ok", "", checks(Map.of("hypervisor", "qemu")).kvm(new Hypervisors(unfit, QEMU), device));
+    }
+
+    @Test
+    void aFailedSelfTestIsAnErrorOnlyWithoutQemu() throws IOException {
+        SelfTestResult failed = new SelfTestResult(SelfTestResult.State.FAILED, "why", "");
+        expect("warning", "--report", checks(Map.of()).selfTest(failed, QEMU));
+        expect("error", "qemu-system-x86", checks(Map.of()).selfTest(failed, NO_QEMU));
     }
 
     @Test

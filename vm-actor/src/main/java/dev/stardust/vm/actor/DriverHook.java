@@ -15,9 +15,9 @@ import java.util.Map;
 record DriverHook(HostServices host) implements VmHook {
     @Override
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) {
-        host.history.starting(vm.spec());
-        return StartSource.of(vm.spec()).isColdBoot()
-                ? vm.withSpec(host.cpus.assign(vm.spec(), host.hypervisors.describe(vm.spec()), host.care::cpuBaseline))
+        ResolvedSpec spec = host.history.starting(vm.spec());
+        return StartSource.of(spec).isColdBoot()
+                ? vm.withSpec(host.cpus.assign(spec, host.hypervisors.describe(spec), host.care::cpuBaseline))
                 : vm;
     }
 

@@ -133,6 +133,14 @@ public final class HostServices implements SpareMachines.Host {
         boots.submitTo(host);
     }
 
+    public HypervisorHistory history() {
+        return history;
+    }
+
+    public MachineRequests requests() {
+        return requests;
+    }
+
     /** Enables persistent memory. */
     public void enable(PersistentMemories service) {
         persistent = Optional.of(service);

@@ -114,7 +114,9 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<VmRecord> begin(VmRecord record, boolean fresh) {
-        return care().learn(record, fresh)
+        return services.history
+                .decided(record.spec())
+                .thenCompose(decided -> care().learn(record, fresh))
                 .thenCompose(known -> care().newerSpec(record))
                 .thenCompose(newer -> blocking.get(() -> newer.isEmpty()
                         ? hooks.configure(record, null, fresh)

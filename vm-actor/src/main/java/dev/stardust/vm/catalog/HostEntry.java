@@ -307,7 +307,8 @@ public record HostEntry(
         boolean linux = spec.linux() != null
                 || spec.extras().cd() != null
                 || spec.boot().kernel() != null;
-        return hypervisors.contains(Hypervisor.KVM) && (linuxOnKvm || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
+        boolean vmmRunsLinux = linuxOnKvm && (vmmProblem == null || !hypervisors.contains(Hypervisor.QEMU));
+        return hypervisors.contains(Hypervisor.KVM) && (vmmRunsLinux || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
     }
 
     /** Returns what the user should know about running that VM here. Internal: not part of the supported API. */

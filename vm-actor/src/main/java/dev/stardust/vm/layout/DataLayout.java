@@ -197,6 +197,11 @@ public final class DataLayout {
         return run(plainRoot(data)).resolve("aeron");
     }
 
+    /** The verdict of the VMM's self-test. */
+    public static Path selfTest(Path data) {
+        return data.resolve("self-test.json");
+    }
+
     /** Files of the KVM probe. */
     public static Path kvmProbe(Path data) {
         return run(data).resolve("kvm");

@@ -9,6 +9,8 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.IsoBootConfig;
+import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.IsoVolume;
 import dev.stardust.vm.layout.DataLayout;
@@ -123,6 +125,12 @@ final class BootFiles {
         requireMemory(spec, Files.size(kernel), Files.size(initrd));
         return Boot.of(kernel.toString(), KernelCommandLine.of(spec, address))
                 .withFiles(kernel.toString(), initrd.toString());
+    }
+
+    synchronized void copy(KernelEntry kernel, Path directory) throws IOException {
+        ImageLinux linux = new ImageLinux(kernel.image(), null, kernel.modules(), null, null, null, "");
+        Files.copy(linuxFiles.kernel(linux, false), directory.resolve("kernel"));
+        Files.copy(linuxFiles.initrd(linux, false, false), directory.resolve("initrd"));
     }
 
     /** A guest without enough memory to unpack its kernel and initrd would panic after a few seconds. */

@@ -14,8 +14,9 @@ import dev.stardust.vm.spec.StoredBootFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
-import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * Chooses the hypervisor for each VM among those that this host can use.
@@ -24,16 +25,16 @@ import java.util.Optional;
  *
  * @param kvm which guests the host's KVM can run
  * @param qemu whether QEMU is available, and with which accelerator
- * @param inherited the choices under which guests of an earlier node process started; see {@link HypervisorHistory}
+ * @param overrides returns the choice for a VM's name, or null for this one; see {@link HypervisorHistory}
  */
-public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Map<String, HypervisorChoice> inherited) {
+public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Function<String, HypervisorChoice> overrides) {
     /** Creates the choice of a host without earlier guests. */
     public HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
-        this(kvm, qemu, Map.of());
+        this(kvm, qemu, vm -> null);
     }
 
     private HypervisorChoice of(ResolvedSpec spec) {
-        return inherited.getOrDefault(spec.name(), this);
+        return Objects.requireNonNullElse(overrides.apply(spec.name()), this);
     }
 
     /**
@@ -108,7 +109,7 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Map<String, Hyp
     }
 
     /** Returns whether the guest may be Linux, which needs more KVM features than small kernels do. */
-    private static boolean isLinux(ResolvedSpec spec) {
+    static boolean isLinux(ResolvedSpec spec) {
         if (spec.linux() != null || spec.extras().cd() != null) {
             return true;
         }

@@ -21,7 +21,7 @@ public final class KernelCommandLine {
     private static final int MAX_LOGICAL_APICS = 8;
 
     /** Parameters for every guest of this node. Tests use them to turn off kernel work that is slow under emulation. */
-    private static final String NODE_PARAMETERS = System.getProperty("stardust.guest.cmdline", "");
+    public static final String NODE_PARAMETERS = System.getProperty("stardust.guest.cmdline", "");
 
     private KernelCommandLine() {}
 

@@ -3,6 +3,7 @@ package dev.stardust.vm.start;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.device.DeviceKind;
@@ -265,6 +266,11 @@ public final class MachineRequests {
 
     public boolean mergesPages() {
         return mergesPages.getAsBoolean();
+    }
+
+    /** Writes the files {@code kernel} and {@code initrd} that guests with this kernel boot. */
+    public void copyBootFiles(KernelEntry kernel, Path directory) throws IOException {
+        bootFiles.copy(kernel, directory);
     }
 
     /** Returns whether {@link #releaseBootFiles} has work to do. Does not block. */

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 @RunsIn(NODE)
 final class WorkerFiles {
     private static final String USES_ARCHIVE = "-XX:SharedArchiveFile=";
-    private static final String WRITES_ARCHIVE = "-XX:ArchiveClassesAtExit=";
+    static final String WRITES_ARCHIVE = "-XX:ArchiveClassesAtExit=";
 
     private WorkerFiles() {}
 
@@ -35,21 +35,7 @@ final class WorkerFiles {
      */
     static Landlock of(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
         CreateMachine only = use.only();
-        Landlock files = SandboxFiles.system();
-        addJava(files, Path.of(System.getProperty("java.home")));
-        files.execute(setsid());
-        for (String entry : settings.classPath().split(File.pathSeparator)) {
-            files.read(Path.of(entry));
-        }
-        for (String option : settings.javaOptions()) {
-            if (option.startsWith(USES_ARCHIVE)) {
-                files.read(Path.of(option.substring(USES_ARCHIVE.length())));
-            } else if (option.startsWith(WRITES_ARCHIVE)) {
-                files.write(Path.of(option.substring(WRITES_ARCHIVE.length()))
-                        .toAbsolutePath()
-                        .getParent());
-            }
-        }
+        Landlock files = ofJvm(settings);
         Path data = settings.workersDir().getParent();
         Path vms = DataLayout.vms(data);
         if (Files.exists(SandboxFiles.TUN)) {
@@ -107,6 +93,26 @@ final class WorkerFiles {
                 // Allow the parent of the aeron directory, because a restarted node recreates that directory.
                 .write(made(DataLayout.run(data)))
                 .write(folder);
+    }
+
+    /** Returns the rules that a worker's JVM needs to start. */
+    static Landlock ofJvm(WorkerSettings settings) throws IOException {
+        Landlock files = SandboxFiles.system();
+        addJava(files, Path.of(System.getProperty("java.home")));
+        files.execute(setsid());
+        for (String entry : settings.classPath().split(File.pathSeparator)) {
+            files.read(Path.of(entry));
+        }
+        for (String option : settings.javaOptions()) {
+            if (option.startsWith(USES_ARCHIVE)) {
+                files.read(Path.of(option.substring(USES_ARCHIVE.length())));
+            } else if (option.startsWith(WRITES_ARCHIVE)) {
+                files.write(Path.of(option.substring(WRITES_ARCHIVE.length()))
+                        .toAbsolutePath()
+                        .getParent());
+            }
+        }
+        return files;
     }
 
     /** Allows the VM's volumes. Each volume keeps all of its layers in one directory. */

@@ -30,7 +30,7 @@ final class WorkerProcess {
     private static final int MAX_SOCKET_PATH_BYTES = 107;
 
     /** The only variables that a worker inherits, because the node's environment may contain secrets. */
-    private static final Set<String> ENVIRONMENT = Set.of(
+    static final Set<String> ENVIRONMENT = Set.of(
             "PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH", "JAVA_TOOL_OPTIONS", HostSystem.VARIABLE);
 
     private WorkerProcess() {}

@@ -75,6 +75,13 @@ public final class WorkerRuntime {
         }
     }
 
+    /** Installs a KVM worker's system call filter in a {@code HelperProcess}. Internal: not part of the supported API. */
+    public static void confineHelper() {
+        if (System.getProperty(Protocol.CONFINED) != null) {
+            WorkerSyscalls.filter(false).install();
+        }
+    }
+
     /** Tightens the filter of a dedicated worker once its only QEMU is running. */
     private static void confineWith(long child) {
         if (Protocol.STARTS_ONE.equals(System.getProperty(Protocol.CONFINED))) {

@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,6 +40,7 @@ class HypervisorsTest {
         CD,
         LINUX_FILE,
         ABSENT_FILE,
+        SNAPSHOT,
         BASE
     }
 
@@ -53,7 +55,7 @@ class HypervisorsTest {
     private static ResolvedSpec vm(Guest guest, Hypervisor wanted) {
         String kernel = guest == Guest.LINUX_FILE || guest == Guest.ABSENT_FILE ? "/absent/kernel" : null;
         BootSpec.Protocol protocol = guest == Guest.LINUX_FILE ? BootSpec.Protocol.LINUX : BootSpec.Protocol.AUTO;
-        boolean base = guest == Guest.BASE;
+        boolean base = guest == Guest.BASE || guest == Guest.SNAPSHOT;
         return new ResolvedSpec(
                 "a",
                 64,
@@ -68,7 +70,9 @@ class HypervisorsTest {
                 false,
                 null,
                 wanted,
-                guest == Guest.IMAGE ? new ImageLinux(FILE, null, null, "/dev/vda", "ext4", "agent", "") : null,
+                guest == Guest.IMAGE || guest == Guest.SNAPSHOT
+                        ? new ImageLinux(FILE, null, null, "/dev/vda", "ext4", "agent", "")
+                        : null,
                 null);
     }
 
@@ -116,6 +120,52 @@ class HypervisorsTest {
         healthy.starting(vm);
         assertEquals("kvm", healthy.choice().describe(vm));
         assertEquals("", healthy.warning("a"));
+    }
+
+    private static Hypervisors withHardwareKvm() {
+        return new Hypervisors(host("whole", true).kvm(), new QemuSupport(true, Accelerator.KVM, "qemu"));
+    }
+
+    @Test
+    void guestsKeepTheirHypervisorWhenTheVerdictChanges() {
+        ResolvedSpec vm = vm(Guest.IMAGE, Hypervisor.AUTO);
+        HypervisorHistory node = startNode(withHardwareKvm());
+        node.starting(vm.named("early"));
+        node.vmmProblem(Optional.of("it failed"));
+        assertEquals("kvm", node.choice().describe(vm.named("early")));
+
+        node = new HypervisorHistory(data, withHardwareKvm().choice());
+        node.vmmProblem(Optional.of("it failed"));
+        node.load(Set.of("a"));
+        assertEquals("kvm", node.choice().describe(vm));
+        assertEquals(Optional.empty(), node.choice().whyUnavailable(vm));
+
+        node.starting(vm);
+        node.vmmProblem(Optional.empty());
+        assertEquals("qemu/kvm", node.choice().describe(vm));
+        assertEquals("kvm", node.choice().describe(vm.named("late")));
+        assertEquals("qemu/kvm", startNode(withHardwareKvm()).choice().describe(vm));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "IMAGE,      AUTO, true,  true,  qemu/kvm, false",
+        // The spec names KVM only because the VM once resumed from a cached boot.
+        "IMAGE,      KVM,  true,  true,  qemu/kvm, false",
+        "IMAGE,      KVM,  false, false, kvm,      true",
+        "IMAGE,      QEMU, false, false, qemu/kvm, false",
+        "SNAPSHOT,   KVM,  true,  false, kvm,      true",
+        "TEST_GUEST, AUTO, true,  false, kvm,      false",
+    })
+    void onlyLinuxBootsWithoutAChosenHypervisorFollowTheSelfTest(
+            Guest guest, Hypervisor inSpec, boolean automatic, boolean waits, String runsOn, boolean warns) {
+        HypervisorHistory node = startNode(withHardwareKvm());
+        node.follow(CompletableFuture::new, name -> automatic);
+        assertEquals(
+                waits, !node.decided(vm(guest, inSpec)).toCompletableFuture().isDone());
+        node.vmmProblem(Optional.of("it failed"));
+        assertEquals(runsOn, node.choice().describe(node.starting(vm(guest, inSpec))));
+        assertEquals(warns, node.warning("a").contains("it failed"));
     }
 
     @Test

@@ -1,0 +1,18 @@
+package dev.stardust.vm.selftest;
+
+/**
+ * The state of a host's self-test, for users.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param log the end of the test's output, unless it passed
+ */
+public record SelfTestResult(State state, String detail, String log) {
+    /** Whether there is a verdict. */
+    public enum State {
+        RUNNING,
+        PASSED,
+        FAILED,
+        UNDECIDED
+    }
+}
