@@ -91,8 +91,17 @@ final class BlockMap {
         return present;
     }
 
+    /**
+     * Returns how many blocks from {@code from} up to {@code limit} are present, or the negated number of absent ones. Only
+     * this method may be called concurrently with the others.
+     */
+    synchronized long run(long from, long limit) {
+        long count = present.runEnd(from, limit) - from;
+        return present.contains(from) ? count : -count;
+    }
+
     /** Notes that blocks {@code from}..{@code to}-1 are written. */
-    void add(long from, long to) throws IOException {
+    synchronized void add(long from, long to) throws IOException {
         for (long p = from / DeltaFormat.PAGE_BLOCKS; p * DeltaFormat.PAGE_BLOCKS < to; p++) {
             allocate((int) p);
         }
@@ -105,7 +114,7 @@ final class BlockMap {
     }
 
     /** Notes that blocks {@code from}..{@code to}-1 are no longer here. */
-    void remove(long from, long to) {
+    synchronized void remove(long from, long to) {
         for (long b = from; b < to; b++) {
             if (present.contains(b)) {
                 present.remove(b);

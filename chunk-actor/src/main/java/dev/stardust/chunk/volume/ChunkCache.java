@@ -6,11 +6,12 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * An LRU cache of a disk's decompressed extents, with up to {@link #SLOTS} buffers of 64 KiB (4 MiB) that are allocated
- * on demand. Only {@link #loadQueued} may be called concurrently with other methods.
+ * on demand. Thread safe if its loader is, and different extents then load concurrently.
  */
 final class ChunkCache {
     static final int SLOTS = 64;
@@ -26,18 +27,18 @@ final class ChunkCache {
     private final int[] extents = new int[SLOTS];
     private final long[] used = new long[SLOTS];
     private final Queue<Slot> queued = new ConcurrentLinkedQueue<>();
+    private final AtomicLong loads = new AtomicLong();
     private long clock;
-    private long loads;
 
-    /** A buffer. Its lock is held while it is loaded or assigned to another extent. */
+    /** A buffer. Its lock is held while it is loaded, read or assigned to another extent. */
     private static final class Slot {
         final ReentrantLock lock = new ReentrantLock();
         final NativeBuffer memory = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
         int extent;
         boolean loaded;
 
-        /** Whether {@link #address} has returned the extent. */
-        boolean returned;
+        /** Whether {@link #copy} has returned the extent. */
+        volatile boolean returned;
 
         /** Set while the slot waits for {@link #loadQueued}. */
         Loader ahead;
@@ -48,26 +49,37 @@ final class ChunkCache {
         Arrays.fill(extents, -1);
     }
 
-    /** Returns the address of the extent's bytes, which is valid until the next call. */
-    long address(int extent) throws IOException {
-        Slot slot = slot(extent);
-        if (!slot.returned) {
+    /** Copies a part of an extent. Returns whether this is the extent's first use since it was loaded. */
+    boolean copy(int extent, int from, long address, int length) throws IOException {
+        while (true) {
+            Slot slot = slot(extent);
             // While another thread loads this extent, the time is better spent on the following ones.
-            while (slot.lock.isLocked() && loadQueued()) {}
+            while (!slot.returned && slot.lock.isLocked() && loadQueued()) {}
             slot.lock.lock();
             try {
-                slot.ahead = null;
-                if (!slot.loaded) {
-                    loader.load(extent, slot.memory.address());
-                    slot.loaded = true;
+                if (slot.extent == extent) {
+                    boolean first = load(slot);
+                    NativeBuffer.copy(slot.memory.address() + from, address, length);
+                    return first;
                 }
             } finally {
                 slot.lock.unlock();
             }
-            slot.returned = true;
-            loads++;
         }
-        return slot.memory.address();
+    }
+
+    private boolean load(Slot slot) throws IOException {
+        if (slot.returned) {
+            return false;
+        }
+        slot.ahead = null;
+        if (!slot.loaded) {
+            loader.load(slot.extent, slot.memory.address());
+            slot.loaded = true;
+        }
+        slot.returned = true;
+        loads.incrementAndGet();
+        return true;
     }
 
     /**
@@ -77,9 +89,11 @@ final class ChunkCache {
      */
     void queue(int extent, Loader ahead) {
         Slot slot = slot(extent);
-        slot.lock.lock();
+        if (!slot.lock.tryLock()) {
+            return; // Another thread is loading or reading it.
+        }
         try {
-            if (!slot.loaded) {
+            if (!slot.loaded && slot.extent == extent) {
                 slot.ahead = ahead;
                 queued.remove(slot); // Bounds the queue if no thread takes from it.
                 queued.add(slot);
@@ -111,7 +125,7 @@ final class ChunkCache {
     }
 
     /** Empties the cache, and waits for the loads of other threads. */
-    void clear() {
+    synchronized void clear() {
         for (int i = 0; i < SLOTS; i++) {
             if (slots[i] != null) {
                 assign(i, -1);
@@ -119,13 +133,13 @@ final class ChunkCache {
         }
     }
 
-    /** Returns how many extents {@link #address} has returned that it had to load or that were loaded ahead. */
+    /** Returns how many extents {@link #copy} has returned that it had to load or that were loaded ahead. */
     long loads() {
-        return loads;
+        return loads.get();
     }
 
     /** Returns the extent's slot, which replaces the least recently used one if the extent has none. */
-    private Slot slot(int extent) {
+    private synchronized Slot slot(int extent) {
         int oldest = 0;
         for (int i = 0; i < SLOTS; i++) {
             if (extents[i] == extent) {

@@ -3,7 +3,7 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 
-/** The data area of a delta file, addressed by disk offset. Not thread safe. */
+/** The data area of a delta file, addressed by disk offset. Only reads may run concurrently with other calls. */
 interface DeltaData {
     void read(long offset, long address, int length) throws IOException;
 

@@ -18,6 +18,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.LongConsumer;
 
 /**
@@ -27,7 +29,9 @@ import java.util.function.LongConsumer;
  * <p>{@link #flush()} syncs the data first and then the block map. Writes before a flush are durable. After a crash,
  * later writes read as either the old or the new data, as on any disk. After a failed sync, the volume accepts no more
  * writes. Blocks have no checksum, because they are overwritten in place; they get one when they are sealed into
- * chunks. A new file is encrypted if the {@link Keyring} has a key for its directory. Thread safe.
+ * chunks. A new file is encrypted if the {@link Keyring} has a key for its directory.
+ *
+ * <p>Thread safe. Writes and flushes run one at a time, and reads run alongside them and each other.
  */
 public final class DeltaVolume implements Volume {
     /** Bytes of a block. */
@@ -50,6 +54,10 @@ public final class DeltaVolume implements Volume {
     private final HoleFinder holes = new HoleFinder();
     private final BlockMap map;
     private final NativeBuffer block = new NativeBuffer(BLOCK_BYTES);
+
+    /** Shared by reads. Held exclusively, inside the lock on this, to take away a file, a base or blocks that they use. */
+    private final ReadWriteLock reads = new ReentrantReadWriteLock();
+
     private DirtyBlocks tracked;
 
     /** The host's free-space reserve; null if this volume may fill the host's disk. */
@@ -192,16 +200,33 @@ public final class DeltaVolume implements Volume {
     }
 
     @Override
-    public synchronized void read(long offset, long address, int length) throws IOException {
+    public void read(long offset, long address, int length) throws IOException {
         Objects.checkFromIndexSize(offset, /* size= */ length, /* length= */ sizeBytes);
+        reads.readLock().lock();
+        try {
+            readRuns(offset, address, length);
+        } finally {
+            reads.readLock().unlock();
+        }
+    }
+
+    private void withoutReads(Runnable change) {
+        reads.writeLock().lock();
+        try {
+            change.run();
+        } finally {
+            reads.writeLock().unlock();
+        }
+    }
+
+    private void readRuns(long offset, long address, int length) throws IOException {
         checkOpen();
         long end = offset + length;
         for (long at = offset; at < end; ) {
             long b = at / BLOCK_BYTES;
-            boolean here = map.present().contains(b);
-            long next = map.present().runEnd(b, DeltaFormat.blocks(end));
-            int n = (int) (Math.min(end, next * BLOCK_BYTES) - at);
-            if (here) {
+            long run = map.run(b, DeltaFormat.blocks(end));
+            int n = (int) (Math.min(end, (b + Math.abs(run)) * BLOCK_BYTES) - at);
+            if (run > 0) {
                 data.read(at, address + (at - offset), n);
             } else {
                 base.read(at, address + (at - offset), n);
@@ -316,7 +341,7 @@ public final class DeltaVolume implements Volume {
         NativeFile plain = file;
         file = encryption.commit();
         holes.reset();
-        data = encryption.data();
+        withoutReads(() -> data = encryption.data());
         map.moveTo(file);
         encryption = null;
         try (plain) {
@@ -387,9 +412,7 @@ public final class DeltaVolume implements Volume {
      */
     synchronized void discardBlocks(List<BlockRange> ranges) throws IOException {
         flush();
-        for (BlockRange r : ranges) {
-            map.remove(r.from(), r.to());
-        }
+        withoutReads(() -> ranges.forEach(r -> map.remove(r.from(), r.to())));
         unsynced = true;
         flush(); // Commits the first copies of the map pages.
         unsynced = true;
@@ -442,7 +465,7 @@ public final class DeltaVolume implements Volume {
 
     /** Replaces the base with a volume of identical content. Does not close the old base. */
     synchronized void rebase(Volume other) {
-        base = other;
+        withoutReads(() -> base = other);
     }
 
     /** Marks blocks as written and discards all data. Afterwards only {@link #present} is meaningful. */
@@ -529,7 +552,7 @@ public final class DeltaVolume implements Volume {
                 flush();
             }
         } finally {
-            closed = true;
+            withoutReads(() -> closed = true);
             file.close();
             stopEncryption();
         }

@@ -5,6 +5,8 @@ import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Xts;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.agrona.UnsafeApi;
 
 /**
@@ -15,13 +17,18 @@ final class EncryptedData implements DeltaData {
     private static final int BLOCK_BYTES = Xts.BLOCK_BYTES;
     private static final int SECTOR_BYTES = 512;
     private static final int BUFFER_BYTES = 128 << 10;
+    private static final ThreadLocal<NativeBuffer> STORED =
+            ThreadLocal.withInitial(() -> new NativeBuffer(BUFFER_BYTES));
+    private static final ThreadLocal<NativeBuffer> PARTIAL =
+            ThreadLocal.withInitial(() -> new NativeBuffer(BLOCK_BYTES));
 
     private final NativeFile file;
     private final long start;
     private final Xts encryption;
     private final Xts decryption;
-    private final NativeBuffer stored = new NativeBuffer(BUFFER_BYTES);
-    private final NativeBuffer partial = new NativeBuffer(BLOCK_BYTES);
+
+    /** A partial write also turns the holes of its block into ciphertext, which a read must not see halfway. */
+    private final ReadWriteLock rewrites = new ReentrantReadWriteLock();
 
     EncryptedData(NativeFile file, long start, DataKey key) {
         this.file = file;
@@ -79,18 +86,32 @@ final class EncryptedData implements DeltaData {
 
     /** Decrypts the block around an offset, and returns the address of that offset. */
     private long loadPartial(long offset) throws IOException {
+        NativeBuffer partial = PARTIAL.get();
         readBlocks(offset & -BLOCK_BYTES, partial.address(), BLOCK_BYTES);
         return partial.address() + offset % BLOCK_BYTES;
     }
 
     private void storePartial(long offset) throws IOException {
-        writeBlocks(offset & -BLOCK_BYTES, partial.address(), BLOCK_BYTES);
+        rewrites.writeLock().lock();
+        try {
+            writeBlocks(offset & -BLOCK_BYTES, PARTIAL.get().address(), BLOCK_BYTES);
+        } finally {
+            rewrites.writeLock().unlock();
+        }
     }
 
     private void readBlocks(long offset, long address, int length) throws IOException {
-        file.read(start + offset, stored.address(), length);
-        for (int at = 0; at < length; at += BLOCK_BYTES) {
-            decryption.apply((offset + at) / BLOCK_BYTES, stored.address() + at, address + at);
+        NativeBuffer stored = STORED.get();
+        rewrites.readLock().lock();
+        try {
+            file.read(start + offset, stored.address(), length);
+        } finally {
+            rewrites.readLock().unlock();
+        }
+        synchronized (decryption) {
+            for (int at = 0; at < length; at += BLOCK_BYTES) {
+                decryption.apply((offset + at) / BLOCK_BYTES, stored.address() + at, address + at);
+            }
         }
         for (int at = 0; at < length; at += SECTOR_BYTES) {
             if (UnsafeApi.getLong(stored.address() + at) == 0
@@ -101,6 +122,7 @@ final class EncryptedData implements DeltaData {
     }
 
     private void writeBlocks(long offset, long address, int length) throws IOException {
+        NativeBuffer stored = STORED.get();
         for (int at = 0; at < length; at += BLOCK_BYTES) {
             encryption.apply((offset + at) / BLOCK_BYTES, address + at, stored.address() + at);
         }

@@ -16,11 +16,6 @@ abstract class ExtentVolume extends ReadOnlyVolume {
     }
 
     /**
-     * Returns the address of extent {@code i}'s bytes, valid until the next call. Called with this volume's lock held.
-     */
-    abstract long address(int i) throws IOException;
-
-    /**
      * Requests the chunks of a range that are not on this host.
      *
      * @param first the range's first extent
@@ -28,12 +23,10 @@ abstract class ExtentVolume extends ReadOnlyVolume {
      */
     void require(int first, long offset, long end) throws ChunksAwaitedException {}
 
-    /** Copies a part of extent {@code i}. Called with this volume's lock held. */
-    void copy(int i, int from, long address, int length) throws IOException {
-        NativeBuffer.copy(address(i) + from, address, length);
-    }
+    /** Copies a part of extent {@code i}. */
+    abstract void copy(int i, int from, long address, int length) throws IOException;
 
-    /** Called after each successful read, with this volume's lock held. */
+    /** Called after each successful read. */
     void onRead(long offset, int length) {}
 
     Extents extents() {
@@ -56,7 +49,12 @@ abstract class ExtentVolume extends ReadOnlyVolume {
     }
 
     @Override
-    public final synchronized void read(long offset, long address, int length) throws IOException {
+    public synchronized void read(long offset, long address, int length) throws IOException {
+        readExtents(offset, address, length);
+    }
+
+    /** Reads without this volume's lock, for a subclass whose methods are thread safe. */
+    final void readExtents(long offset, long address, int length) throws IOException {
         Objects.checkFromIndexSize(offset, /* size= */ length, /* length= */ sizeBytes());
         long end = offset + length;
         long at = offset;

@@ -189,7 +189,9 @@ public final class MachineDisk implements Volume {
             if (now == top) {
                 throw e;
             }
-            read(offset, address, length); // The top layer was removed during the read.
+        }
+        if (now != top) {
+            read(offset, address, length); // The layer may have been closed or emptied during the read.
         }
     }
 

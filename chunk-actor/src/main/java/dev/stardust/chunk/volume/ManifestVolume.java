@@ -122,8 +122,12 @@ public final class ManifestVolume extends ExtentVolume {
     }
 
     @Override
-    long address(int i) throws IOException {
-        return cache.address(i);
+    void copy(int i, int from, long address, int length) throws IOException {
+        cache.copy(i, from, address, length);
+    }
+
+    ChunkCache cache() {
+        return cache;
     }
 
     @Override

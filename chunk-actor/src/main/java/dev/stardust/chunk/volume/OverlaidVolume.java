@@ -3,10 +3,15 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /** The chunks below a disk's deltas: its overlay ({@link OverlayFiles}), and its image wherever the overlay has a gap. */
 final class OverlaidVolume extends ReadOnlyVolume {
     private final Volume image;
+
+    /** Shared by reads, and held exclusively to replace the overlay. Acquire it before the lock on this. */
+    private final ReadWriteLock reads = new ReentrantReadWriteLock();
 
     /** Null until writes have been deduplicated. */
     private ExtentMap map;
@@ -18,10 +23,18 @@ final class OverlaidVolume extends ReadOnlyVolume {
     }
 
     /** Replaces the overlay, and takes ownership of {@code chunks}. */
-    synchronized void overlay(ExtentMap extents, Volume chunks) throws IOException {
-        Volume previous = overlay;
-        map = extents;
-        overlay = chunks;
+    void overlay(ExtentMap extents, Volume chunks) throws IOException {
+        Volume previous;
+        reads.writeLock().lock();
+        try {
+            synchronized (this) {
+                previous = overlay;
+                map = extents;
+                overlay = chunks;
+            }
+        } finally {
+            reads.writeLock().unlock();
+        }
         if (previous != null) {
             previous.close();
         }
@@ -58,11 +71,16 @@ final class OverlaidVolume extends ReadOnlyVolume {
     }
 
     @Override
-    public synchronized void read(long offset, long address, int length) throws IOException {
-        for (int done = 0; done < length; ) {
-            int run = (int) run(offset + done, length - done);
-            (run > 0 ? overlay : image).read(offset + done, address + done, Math.abs(run));
-            done += Math.abs(run);
+    public void read(long offset, long address, int length) throws IOException {
+        reads.readLock().lock();
+        try {
+            for (int done = 0; done < length; ) {
+                int run = (int) run(offset + done, length - done);
+                (run > 0 ? overlay : image).read(offset + done, address + done, Math.abs(run));
+                done += Math.abs(run);
+            }
+        } finally {
+            reads.readLock().unlock();
         }
     }
 

@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Loads the chunks in front of a sequential reader on another thread. Decompressing and verifying a chunk takes longer
- * than the rest of a read, and can then overlap with the guest's own work. Not thread safe.
+ * than the rest of a read, and can then overlap with the guest's own work. Thread safe.
  */
 final class ReadAhead {
     /** How far a reader must have come, which also bounds the work that is wasted when it stops. */
@@ -42,7 +42,7 @@ final class ReadAhead {
     }
 
     /** Records a completed read. */
-    void onRead(long offset, int length) {
+    synchronized void onRead(long offset, int length) {
         // The parts of a large request may arrive in any order.
         boolean sequential = Math.abs(offset - position) <= WINDOW_BYTES;
         // A reader that the memory tier or the cache serves needs no help.

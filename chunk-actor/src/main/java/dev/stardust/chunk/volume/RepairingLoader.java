@@ -3,9 +3,9 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.store.MendNote;
 import dev.stardust.chunk.store.SegmentReader;
 import java.io.IOException;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -13,7 +13,7 @@ import java.util.function.LongSupplier;
 /**
  * Reads the chunks of an extent map, and asks the node to repair damaged ones. Such a read is retried until a {@link
  * MendNote} appears. It fails with the original error if the node finds no good copy or does not respond within a
- * minute. Not thread safe.
+ * minute. Thread safe.
  */
 final class RepairingLoader implements ChunkCache.Loader {
     static final long REPAIR_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(1);
@@ -29,7 +29,7 @@ final class RepairingLoader implements ChunkCache.Loader {
     private final SegmentReader segments;
     private final Consumer<int[]> damaged;
     private final LongSupplier clockNs;
-    private final Map<Integer, Asked> asked = new HashMap<>();
+    private final Map<Integer, Asked> asked = new ConcurrentHashMap<>();
 
     /** @param damaged receives an extent on each read attempt that waits for its repair */
     RepairingLoader(ExtentMap extents, SegmentReader segments, Consumer<int[]> damaged, LongSupplier clockNs) {

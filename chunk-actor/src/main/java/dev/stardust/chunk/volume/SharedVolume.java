@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.memory.SharedView;
 import java.io.IOException;
 import java.util.function.IntConsumer;
@@ -37,12 +38,13 @@ public final class SharedVolume extends ExtentVolume {
     }
 
     @Override
-    long address(int i) throws IOException {
+    void copy(int i, int from, long address, int length) throws IOException {
         if (shared.has(i)) {
-            return shared.address(extents().offset(i));
+            NativeBuffer.copy(shared.address(extents().offset(i)) + from, address, length);
+        } else {
+            missing.accept(i);
+            own.copy(i, from, address, length);
         }
-        missing.accept(i);
-        return own.address(i);
     }
 
     @Override

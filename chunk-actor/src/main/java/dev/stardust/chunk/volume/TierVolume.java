@@ -13,8 +13,8 @@ final class TierVolume extends ExtentVolume {
     }
 
     @Override
-    long address(int i) throws IOException {
-        return cache.address(i);
+    void copy(int i, int from, long address, int length) throws IOException {
+        cache.copy(i, from, address, length);
     }
 
     @Override

@@ -22,7 +22,7 @@ public final class TieredVolume extends ExtentVolume {
     private final ManifestVolume segments;
     private final MemoryTierReader memory;
     private final Listener listener;
-    private int lastExtent = -1;
+    private volatile int lastExtent = -1;
 
     /** @param segments the same disk without the memory tier */
     public TieredVolume(ExtentMap map, ManifestVolume segments, MemoryTierReader memory, Listener listener) {
@@ -39,8 +39,9 @@ public final class TieredVolume extends ExtentVolume {
     }
 
     @Override
-    long address(int i) throws IOException {
-        return segments.address(i);
+    @SuppressWarnings("UnsynchronizedOverridesSynchronized") // A guest's reads load their chunks concurrently.
+    public void read(long offset, long address, int length) throws IOException {
+        readExtents(offset, address, length);
     }
 
     @Override
@@ -50,12 +51,8 @@ public final class TieredVolume extends ExtentVolume {
             if (i != lastExtent) {
                 listener.read(i, TierLevel.L1, System.nanoTime() - startNs);
             }
-        } else {
-            long loads = segments.chunkLoads();
-            super.copy(i, from, address, length);
-            if (segments.chunkLoads() != loads) {
-                listener.read(i, SegmentDirectory.of(map.segment(i)).level(), System.nanoTime() - startNs);
-            }
+        } else if (segments.cache().copy(i, from, address, length)) {
+            listener.read(i, SegmentDirectory.of(map.segment(i)).level(), System.nanoTime() - startNs);
         }
         lastExtent = i;
     }

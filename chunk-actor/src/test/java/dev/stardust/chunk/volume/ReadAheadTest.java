@@ -26,6 +26,7 @@ class ReadAheadTest {
     private final AtomicInteger readerLoads = new AtomicInteger();
     private final AtomicInteger aheadLoads = new AtomicInteger();
     private final ChunkCache cache = new ChunkCache((i, address) -> load(readerLoads, i, address));
+    private final NativeBuffer buffer = new NativeBuffer(EXTENT_BYTES);
     private volatile int damaged = -1;
 
     private static final class EqualExtents implements Extents {
@@ -77,7 +78,8 @@ class ReadAheadTest {
     private void read(ReadAhead ahead, int from, int to) throws IOException {
         byte[] bytes = new byte[EXTENT_BYTES];
         for (int i = from; i < to; i++) {
-            NativeBuffer.copy(cache.address(i), bytes, 0, EXTENT_BYTES);
+            cache.copy(i, 0, buffer.address(), EXTENT_BYTES);
+            NativeBuffer.copy(buffer.address(), bytes, 0, EXTENT_BYTES);
             assertArrayEquals(content(i), bytes);
             ahead.onRead((long) i * EXTENT_BYTES, EXTENT_BYTES);
         }
@@ -115,7 +117,7 @@ class ReadAheadTest {
         ReadAhead ahead = ahead(Runnable::run);
         damaged = WINDOW + 5;
         read(ahead, 0, damaged);
-        assertThrows(CorruptChunkException.class, () -> cache.address(damaged));
+        assertThrows(CorruptChunkException.class, () -> cache.copy(damaged, 0, buffer.address(), 1));
         read(ahead, damaged + 1, COUNT);
     }
 

@@ -32,7 +32,10 @@ public final class Outbox implements AutoCloseable {
     private static final String WAITS = "waiting for its disk writes to be replicated to other hosts";
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
 
-    /** A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. */
+    /**
+     * A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. The time
+     * includes the wait for the lock, or the waits of concurrent requests would add up.
+     */
     private static final RetryPolicy REQUEST_WAIT =
             RetryPolicy.every(Duration.ofNanos(300_000)).within(Duration.ofMillis(500));
 
@@ -58,17 +61,25 @@ public final class Outbox implements AutoCloseable {
     /**
      * Logs a write only after it succeeds. A write that must wait is retried and would otherwise be logged repeatedly.
      */
-    synchronized void write(long offset, long address, int length) throws IOException {
+    void write(long offset, long address, int length) throws IOException {
+        write(offset, address, length, REQUEST_WAIT.start());
+    }
+
+    private synchronized void write(long offset, long address, int length, Retry retry) throws IOException {
         for (int done = 0; done < length; done += FULL_BYTES) {
             int n = Math.min(FULL_BYTES, length - done);
-            makeRoom();
+            makeRoom(retry);
             volume.write(offset + done, address + done, n);
             bytes = file.write(putHead(offset + done, n, false), address + done, n);
         }
     }
 
-    synchronized void zero(long offset, long length) throws IOException {
-        makeRoom();
+    void zero(long offset, long length) throws IOException {
+        zero(offset, length, REQUEST_WAIT.start());
+    }
+
+    private synchronized void zero(long offset, long length, Retry retry) throws IOException {
+        makeRoom(retry);
         volume.zero(offset, length);
         bytes = putHead(offset, length, true);
     }
@@ -78,20 +89,23 @@ public final class Outbox implements AutoCloseable {
         return file.write(bytes, head.address(), WriteBatch.HEAD_BYTES);
     }
 
-    private void makeRoom() throws IOException {
+    private void makeRoom(Retry retry) throws IOException {
         if (System.nanoTime() - flushFirstNs < 0) {
             throw waits();
         }
         if (bytes >= FULL_BYTES) {
-            handOver(REQUEST_WAIT.start());
+            handOver(retry);
         }
         if (file == null) {
             file = new OutboxFile(filling);
         }
     }
 
-    synchronized void flush() throws IOException {
-        Retry retry = REQUEST_WAIT.start();
+    void flush() throws IOException {
+        flush(REQUEST_WAIT.start());
+    }
+
+    private synchronized void flush(Retry retry) throws IOException {
         try {
             if (bytes > 0) {
                 handOver(retry);
