@@ -168,15 +168,15 @@ static void *map_ram(memory_mapper *real, void *at, size_t length, int protectio
   struct stat file;
   if (fstat(ram_fd, &file) < 0) return MAP_FAILED;
   size_t bytes = length;
-  if ((size_t)file.st_size > length) {
-    /* QEMU has reserved addresses for the boot RAM only. */
+  merges = getenv("STARDUST_MERGE") != NULL;
+  is_clone = base || merges;
+  if ((size_t)file.st_size > length || (!is_clone && (uintptr_t)at % HUGE_PAGE_BYTES)) {
+    /* QEMU has reserved addresses for the boot RAM only, and need not have aligned them for huge pages. */
         bytes = file.st_size;
         at = reserve(real, bytes);
         if (!at) return MAP_FAILED;
     flags |= MAP_FIXED | MAP_NORESERVE;
   }
-  merges = getenv("STARDUST_MERGE") != NULL;
-  is_clone = base || merges;
   void *mapped = real(at, bytes, protection, is_clone ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, ram_fd, 0);
   if (mapped == MAP_FAILED) return MAP_FAILED;
   ram = mapped;

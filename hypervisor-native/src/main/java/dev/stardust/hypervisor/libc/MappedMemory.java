@@ -7,6 +7,7 @@ public final class MappedMemory implements AutoCloseable {
     /** A page of x86-64, in bytes. */
     public static final int PAGE_SIZE = 4096;
 
+    private static final long HUGE_PAGE_SIZE = 2 << 20;
     private static final long SYS_MMAP = 9;
     private static final int PROT_NONE = 0;
     private static final int PROT_READ = 1;
@@ -19,6 +20,7 @@ public final class MappedMemory implements AutoCloseable {
     private static final int MADV_WILLNEED = 3;
     private static final int MADV_DONTNEED = 4;
     private static final int MADV_MERGEABLE = 12;
+    private static final int MADV_HUGEPAGE = 14;
     private static final int MADV_NOHUGEPAGE = 15;
 
     private final long address;
@@ -73,6 +75,23 @@ public final class MappedMemory implements AutoCloseable {
     /** Reserves inaccessible address space, for later overlays. */
     public static MappedMemory reserved(long length) {
         return map(length, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    }
+
+    /** Like {@link #reserved}, with a huge page boundary at offset {@code at}. Internal: not part of the supported API. */
+    public static MappedMemory reservedAligned(long length, long at) {
+        long start = reserved(length + HUGE_PAGE_SIZE).address;
+        long head = -(start + at) & (HUGE_PAGE_SIZE - 1);
+        if (head > 0) {
+            new MappedMemory(start, head).close();
+        }
+        new MappedMemory((start + head + length + PAGE_SIZE - 1) & -PAGE_SIZE, HUGE_PAGE_SIZE - head).close();
+        return new MappedMemory(start + head, length);
+    }
+
+    /** Requests transparent huge pages, which the host's settings may deny. Internal: not part of the supported API. */
+    public void preferHugePages(long at, long bytes) {
+        checkPart(at, bytes);
+        var unused = Libc.C.madvise(address + at, bytes, MADV_HUGEPAGE); // Fails only on a kernel that has none.
     }
 
     /** Replaces part of this mapping with a shared mapping of a file. It is unmapped when this mapping is closed. */

@@ -66,6 +66,7 @@ public final class GuestMemory implements AutoCloseable {
         int fd = Libc.memoryFile(FILE_NAME, layout.sizeBytes());
         try {
             MappedMemory mapping = mapped(fd, layout.sizeBytes(), MappedMemory::overlayShared);
+            mapping.preferHugePages(GUARD_BYTES, layout.sizeBytes());
             return new GuestMemory(mapping, layout, new FileBacking(fd, layout.sizeBytes(), begun));
         } catch (RuntimeException e) {
             Libc.C.close(fd);
@@ -125,7 +126,8 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     static MappedMemory mapped(int fd, long sizeBytes, Overlay overlay) {
-        MappedMemory mapping = MappedMemory.reserved(sizeBytes + 2L * GUARD_BYTES);
+        // KVM maps huge pages only if guest and host addresses are equal modulo their size.
+        MappedMemory mapping = MappedMemory.reservedAligned(sizeBytes + 2L * GUARD_BYTES, GUARD_BYTES);
         try {
             overlay.map(mapping, GUARD_BYTES, sizeBytes, fd);
             return mapping;

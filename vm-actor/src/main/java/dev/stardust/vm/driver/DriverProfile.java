@@ -12,6 +12,14 @@ public interface DriverProfile {
     /** Returns the host memory in MiB that a VM in a shared worker needs in addition to its guest RAM. */
     int overheadMib(int guestMib);
 
+    /**
+     * Returns the MiB of page tables for guest RAM without huge pages: 8 bytes per page in the process, and as much in KVM.
+     * The fixed overhead stands for those of a partial GiB.
+     */
+    static int pageTablesMib(int guestMib) {
+        return guestMib / 1024 * 4;
+    }
+
     default boolean has(Capability capability) {
         return capabilities().contains(capability);
     }

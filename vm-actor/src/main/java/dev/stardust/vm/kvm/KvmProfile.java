@@ -31,6 +31,6 @@ public enum KvmProfile implements DriverProfile {
 
     @Override
     public int overheadMib(int guestMib) {
-        return OVERHEAD_MIB;
+        return OVERHEAD_MIB + DriverProfile.pageTablesMib(guestMib);
     }
 }

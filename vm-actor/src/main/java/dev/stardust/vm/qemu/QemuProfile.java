@@ -37,6 +37,6 @@ public enum QemuProfile implements DriverProfile {
 
     @Override
     public int overheadMib(int guestMib) {
-        return OVERHEAD_MIB + Accelerator.translationMib(guestMib);
+        return OVERHEAD_MIB + Accelerator.translationMib(guestMib) + DriverProfile.pageTablesMib(guestMib);
     }
 }

@@ -10,6 +10,7 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
 import java.util.Map;
@@ -84,6 +85,13 @@ final class ResolvedSpecTest {
         assertTrue(shared.costMib(Hypervisor.QEMU) > shared.costMib(Hypervisor.KVM));
         assertTrue(strict.costMib(Hypervisor.KVM) > shared.costMib(Hypervisor.KVM));
         assertEquals(shared.costMib(Hypervisor.QEMU), shared.costMib(Hypervisor.AUTO), "never too little");
+    }
+
+    @Test
+    void overheadIncludesPageTables() {
+        assertEquals(3, Overhead.mib(Hypervisor.KVM, 512, false));
+        assertEquals(3 + 256, Overhead.mib(Hypervisor.KVM, 64 << 10, false));
+        assertEquals(32 + 128 + 256, Overhead.mib(Hypervisor.QEMU, 64 << 10, false));
     }
 
     @Test
