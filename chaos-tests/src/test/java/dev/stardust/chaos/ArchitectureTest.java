@@ -267,6 +267,7 @@ class ArchitectureTest {
             entry("vm.worker.Workers", "resets the dead man's timers, so it needs the same isolation"),
             entry("chunk.ring.ChunkInbox", "polls Aeron streams, and is woken through its thread"),
             entry("hypervisor.machine.VcpuThread", "a vCPU: KVM runs it on one thread, and signals that thread"),
+            entry("hypervisor.libc.IoThreads", "blocks in disk requests; its module cannot use the runtime"),
             entry("hypervisor.virtio.QueueWorker", "serves device queues for the life of the device"),
             entry("hypervisor.console.ConsoleLoop", "blocks in epoll for all consoles of the process"),
             entry("hypervisor.console.ThreadedConsole", "blocks on console sockets on systems without epoll"),

@@ -65,7 +65,6 @@ final class MachineDevices implements AutoCloseable {
     private final Map<Integer, BlockBackend> backends = new TreeMap<>();
 
     private final ChunkWindow chunkWindow = new ChunkWindow(window -> expose(MemorySlots.CHUNK_WINDOW, window));
-    private QueueWorker diskWorker;
     private boolean running;
     private boolean closing;
 
@@ -100,24 +99,21 @@ final class MachineDevices implements AutoCloseable {
 
     /** Attaches a device to a free slot. {@link #FIXED} is allowed only before the machine runs. */
     void plug(int slot, DevicePart part) {
-        attach(slot, part.name(), part.name(), part.device(), QueueWorkers.take());
+        attach(slot, part.name(), part.name(), part.device());
     }
 
     /** Like {@link #plug}, for a disk. This class never closes the backend. */
     void plugDisk(int slot, MachineSpec.Disk disk, BlockBackend backend) {
-        if (diskWorker == null) {
-            diskWorker = QueueWorkers.take();
-        }
         int number = 0;
         while (named("disk " + number).isPresent()) {
             number++;
         }
         BlockSettings settings = new BlockSettings(disk.serial(), disk.readOnly(), diskQueues, disk.limit());
         BlockDevice device = new BlockDevice(backend, settings, space, chunkWindow);
-        backends.put(attach(slot, disk.serial(), "disk " + number, device, diskWorker), backend);
+        backends.put(attach(slot, disk.serial(), "disk " + number, device), backend);
     }
 
-    private int attach(int wantedSlot, String key, String name, VirtioDevice device, QueueWorker worker) {
+    private int attach(int wantedSlot, String key, String name, VirtioDevice device) {
         int index = wantedSlot == FIXED ? addSlot() : wantedSlot;
         Resources resources = new Resources();
         try {
@@ -135,6 +131,7 @@ final class MachineDevices implements AutoCloseable {
             for (int queue = 0; queue < transport.queueCount(); queue++) {
                 resources.add(routeNotifications(index, queue, transport.notifyFd(queue)));
             }
+            QueueWorker worker = QueueWorkers.take();
             worker.attach(transport);
             resources.add(() -> worker.detach(transport));
             Plugged added = new Plugged(index, key, name, device, transport, resources);

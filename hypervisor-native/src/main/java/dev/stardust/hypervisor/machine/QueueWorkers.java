@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.virtio.QueueWorker;
 
 /**
  * A small pool of threads that serve the virtio queues of all machines in this process. One thread per machine would
- * waste memory, and a single thread would let one slow disk delay every guest. The threads start on first use and run
+ * waste memory, and a single thread would let one busy device delay every guest. The threads start on first use and run
  * until the process exits.
  */
 final class QueueWorkers {

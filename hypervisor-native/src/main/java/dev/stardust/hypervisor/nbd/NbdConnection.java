@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.nbd;
 
+import dev.stardust.hypervisor.libc.IoThreads;
 import dev.stardust.hypervisor.libc.LocalListener;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
@@ -11,7 +12,7 @@ import org.slf4j.LoggerFactory;
  * started on demand.
  */
 final class NbdConnection {
-    /** The maximum number of concurrent requests per client. */
+    /** The number of threads that a connection keeps. It borrows more from {@link IoThreads}. */
     static final int MAX_THREADS = 4;
 
     private static final Logger LOG = LoggerFactory.getLogger(NbdConnection.class);
@@ -76,6 +77,12 @@ final class NbdConnection {
         }
     }
 
+    private synchronized void borrowThread() {
+        if (threads < IoThreads.PER_DISK && IoThreads.startExtra(() -> run(() -> serve(true)))) {
+            threads++;
+        }
+    }
+
     private void run(Runnable work) {
         try {
             work.run();
@@ -99,9 +106,13 @@ final class NbdConnection {
     }
 
     private void serve() {
+        serve(false);
+    }
+
+    private void serve(boolean borrowed) {
         try (RequestServer requests = new RequestServer(server, this, agreed, input, output)) {
             boolean goesOn = true;
-            while (goesOn) {
+            while (goesOn && !(borrowed && waiting.get() > 0)) {
                 goesOn = receive(requests) && requests.serve();
             }
         }
@@ -116,8 +127,12 @@ final class NbdConnection {
                 ended = true;
                 return false;
             }
-            if (started < MAX_THREADS && waiting.get() == 0) {
-                startThread(this::serve);
+            if (waiting.get() == 0) {
+                if (started < MAX_THREADS) {
+                    startThread(this::serve);
+                } else if (requests.isSmall()) {
+                    borrowThread();
+                }
             }
             return true;
         }

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves disks over the Network Block Device (NBD) protocol on a Unix socket of mode 0600, to at most 16 clients or two
- * per disk, whichever is more. Up to four requests per client run concurrently and complete in any order. A flush
+ * per disk, whichever is more. Up to 16 requests per client run concurrently and complete in any order. A flush
  * covers the completed writes of all clients. A request may carry 32 MiB, and is processed in pieces of 2 MiB. A client
  * is disconnected if it violates the protocol or does not select a disk within 10 s.
  */

@@ -18,6 +18,7 @@ final class RequestServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(RequestServer.class);
 
+    private static final int SMALL_BYTES = 64 << 10;
     private static final int EXTENT_BYTES = 2 * Integer.BYTES;
 
     private final NbdServer server;
@@ -68,6 +69,11 @@ final class RequestServer implements AutoCloseable {
         }
         error = request.check(agreed);
         return request.type() != Nbd.CMD_WRITE || receiveData();
+    }
+
+    /** Returns whether latency limits the received request. More large requests at once would only cost memory. */
+    boolean isSmall() {
+        return request.length() <= SMALL_BYTES;
     }
 
     private boolean broken(String how) {

@@ -33,6 +33,20 @@ public final class DescriptorChain {
         writableBytes = 0;
     }
 
+    /** Returns a copy, for which it reuses {@code target} unless that is null or too small. */
+    DescriptorChain copyInto(DescriptorChain target) {
+        DescriptorChain copy =
+                target == null || target.addresses.length < count ? new DescriptorChain(memory, count) : target;
+        System.arraycopy(addresses, 0, copy.addresses, 0, count);
+        System.arraycopy(lengths, 0, copy.lengths, 0, count);
+        copy.head = head;
+        copy.count = count;
+        copy.readableCount = readableCount;
+        copy.readableBytes = readableBytes;
+        copy.writableBytes = writableBytes;
+        return copy;
+    }
+
     /** Appends a buffer. The caller has checked the capacity. */
     void add(long address, long length, boolean writable) {
         if (!(writable ? memory.contains(address, length) : memory.isReadable(address, length))) {

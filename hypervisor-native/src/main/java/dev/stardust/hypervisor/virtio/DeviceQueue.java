@@ -18,13 +18,22 @@ public interface DeviceQueue {
      */
     DescriptorChain next();
 
+    /**
+     * Starts a task. Either it is done when this returns, or the queue is served again once it is. Internal: not part of
+     * the supported API.
+     */
+    default void start(IoTask task) {
+        task.prepare(0);
+        task.run();
+    }
+
     /** Puts the last {@code count} requests back into the queue. None of them may have been completed. */
     void undo(int count);
 
     /**
      * Completes a request.
      *
-     * @param chain the last result of {@link #next}
+     * @param chain the last result of {@link #next}, or the chain of an {@link IoTask}
      * @param writtenBytes the bytes written at the start of its writable part
      */
     void used(DescriptorChain chain, long writtenBytes);

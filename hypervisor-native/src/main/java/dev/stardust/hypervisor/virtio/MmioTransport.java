@@ -48,6 +48,14 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
      */
     private final ReentrantLock lock = new ReentrantLock(true);
 
+    private final IoScheduler tasks = new IoScheduler(this::taskFinished);
+
+    /** Whether the device has started a task since the last drain. */
+    private boolean unsettled;
+
+    /** The number of threads that wait for the device's tasks. No queue is served meanwhile. */
+    private int draining;
+
     private final FeatureRegisters features;
     private final AtomicBits status = new AtomicBits();
     private final AtomicBits interruptStatus = new AtomicBits();
@@ -81,7 +89,8 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         DescriptorChain chain = new DescriptorChain(memory, longest);
         served = new ServedQueue[queues.length];
         for (int i = 0; i < queues.length; i++) {
-            served[i] = new ServedQueue(queues[i], notifyFds[i], chain, lock);
+            int queue = i;
+            served[i] = new ServedQueue(queues[i], notifyFds[i], chain, lock, task -> start(queue, task));
         }
         device.attach(new Host());
         wakeups = device.wakeups();
@@ -260,6 +269,9 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
         VirtQueue queue = queues[queueSel];
         if (value != 1) {
+            if (queue.ready()) {
+                drain();
+            }
             queue.disable();
         } else if (!queue.ready() && !status.has(NEEDS_RESET)) {
             try {
@@ -300,6 +312,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     }
 
     private void reset() {
+        drain();
         device.reset();
         for (VirtQueue queue : queues) {
             queue.reset();
@@ -342,19 +355,76 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
             if (!device.servedElsewhere()) {
                 notifyFds[queue].drain();
             }
-            if (!paused && queues[queue].ready() && (status.get() & (DRIVER_OK | NEEDS_RESET | FAILED)) == DRIVER_OK) {
-                serveAvailable(queue);
-            }
+            serveIfRunning(queue);
         } finally {
             lock.unlock();
         }
     }
 
-    private void serveAvailable(int index) {
+    private void serveIfRunning(int queue) {
+        if (!paused
+                && draining == 0
+                && queues[queue].ready()
+                && (status.get() & (DRIVER_OK | NEEDS_RESET | FAILED)) == DRIVER_OK) {
+            runTurn(queue, false);
+        }
+    }
+
+    /** Selects whether tasks run on I/O threads, or on the thread that calls {@link #serve}. */
+    void useThreads(boolean on) {
+        tasks.useThreads(on);
+    }
+
+    private void start(int queue, IoTask task) {
+        unsettled = true;
+        task.prepare(queue);
+        tasks.start(task);
+    }
+
+    /** Completes the request on its I/O thread if possible, which saves waking the worker. */
+    private void taskFinished(int queue) {
+        if (lock.hasQueuedThreads() || !lock.tryLock()) {
+            notifyFds[queue].signal();
+            return;
+        }
+        try {
+            serveIfRunning(queue);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Leaves no request in flight. It releases the lock while it waits, or the shared worker would wait too. */
+    private void drain() {
+        if (!tasks.isIdle()) {
+            draining++;
+            lock.unlock();
+            try {
+                tasks.drain();
+            } finally {
+                lock.lock();
+                draining--;
+            }
+            unsettled = true; // Another drain may have finished first, and its notifications were ignored.
+        }
+        if (unsettled && !closed) {
+            unsettled = false;
+            for (int queue = 0; queue < queues.length; queue++) {
+                runTurn(queue, true);
+            }
+            kickAll();
+        }
+    }
+
+    private void runTurn(int index, boolean settles) {
         ServedQueue turn = served[index];
         try {
             turn.beginTurn();
-            device.serve(index, turn);
+            if (settles) {
+                device.settle(index, turn);
+            } else {
+                device.serve(index, turn);
+            }
             if (turn.interrupts()) {
                 raise(INTERRUPT_USED_BUFFER);
             }
@@ -372,6 +442,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         lock.lock();
         try {
             paused = true;
+            drain();
         } finally {
             lock.unlock();
         }
@@ -474,7 +545,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     }
 
     /**
-     * Waits for an in-flight request, and closes the device and the notification descriptors. Detach the transport from
+     * Waits for in-flight requests, and closes the device and the notification descriptors. Detach the transport from
      * its worker first.
      */
     @Override

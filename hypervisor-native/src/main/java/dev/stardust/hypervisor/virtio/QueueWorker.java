@@ -7,7 +7,7 @@ import java.util.Arrays;
 
 /**
  * A thread that serves the virtqueues of many devices, so that vCPU threads do not block on I/O. It sleeps until a
- * queue is notified. A slow request delays the other devices on the same thread. Waking and serving do not allocate.
+ * queue is notified. Requests that may block, such as a disk's, continue on other threads ({@link IoTask}).
  */
 public final class QueueWorker implements AutoCloseable {
     private static final int EVENTS = 64;
@@ -35,6 +35,7 @@ public final class QueueWorker implements AutoCloseable {
 
     /** Serves a transport's queues from now on, whenever it is not paused. */
     public synchronized void attach(MmioTransport transport) {
+        transport.useThreads(true);
         for (int queue = 0; queue < transport.queueCount() && !transport.servedElsewhere(); queue++) {
             int fd = transport.notifyFd(queue).fd();
             epoll.add(fd, enter(new Entry(transport, queue, fd)));
@@ -53,7 +54,12 @@ public final class QueueWorker implements AutoCloseable {
     }
 
     /** Stops serving a transport's queues and waits for its in-flight requests. */
-    public synchronized void detach(MmioTransport transport) {
+    public void detach(MmioTransport transport) {
+        remove(transport);
+        transport.pause(); // May take long, so other machines must be able to attach meanwhile.
+    }
+
+    private synchronized void remove(MmioTransport transport) {
         Entry[] left = entries.clone();
         for (int token = 0; token < left.length; token++) {
             if (left[token] != null && left[token].transport == transport) {
@@ -62,7 +68,6 @@ public final class QueueWorker implements AutoCloseable {
             }
         }
         entries = left;
-        transport.pause();
     }
 
     private int freeToken() {

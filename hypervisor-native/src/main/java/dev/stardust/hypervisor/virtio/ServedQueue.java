@@ -2,6 +2,7 @@ package dev.stardust.hypervisor.virtio;
 
 import dev.stardust.hypervisor.libc.EventFd;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 
 /**
  * The view of a virtqueue that a transport passes to its device for one batch of requests. Guarded by the transport's
@@ -15,6 +16,7 @@ final class ServedQueue implements DeviceQueue {
     private final EventFd notify;
     private final DescriptorChain chain;
     private final ReentrantLock lock;
+    private final Consumer<IoTask> starter;
     private int work;
     private boolean published;
 
@@ -25,11 +27,12 @@ final class ServedQueue implements DeviceQueue {
      * @param chain the request buffer shared by the transport's queues
      * @param lock the transport's lock, which other threads may be waiting for
      */
-    ServedQueue(VirtQueue queue, EventFd notify, DescriptorChain chain, ReentrantLock lock) {
+    ServedQueue(VirtQueue queue, EventFd notify, DescriptorChain chain, ReentrantLock lock, Consumer<IoTask> starter) {
         this.queue = queue;
         this.notify = notify;
         this.chain = chain;
         this.lock = lock;
+        this.starter = starter;
     }
 
     void beginTurn() {
@@ -50,6 +53,11 @@ final class ServedQueue implements DeviceQueue {
     @Override
     public DescriptorChain next() {
         return queue.next(chain) ? chain : null;
+    }
+
+    @Override
+    public void start(IoTask task) {
+        starter.accept(task);
     }
 
     @Override

@@ -69,12 +69,19 @@ public interface VirtioDevice extends AutoCloseable {
 
     /**
      * Serves a queue after the driver added requests, a {@link Wakeup} became readable, or the device asked to be
-     * served. May also be called spuriously. Does not allocate.
+     * served. May also be called spuriously. Other guests share the thread, so work that may block belongs in an
+     * {@link IoTask}.
      *
      * @param requests the queue, valid only during the call
      * @throws VirtioFaultException if a request cannot be completed, even with an error
      */
     void serve(int queue, DeviceQueue requests);
+
+    /**
+     * Completes or puts back every request that the device has taken from a queue, even if it throws. Called before a pause
+     * or a reset, when each {@link IoTask} is either done or cancelled. Internal: not part of the supported API.
+     */
+    default void settle(int queue, DeviceQueue requests) {}
 
     /**
      * Changes the device's settings at run time, such as a size. Thread-safe.

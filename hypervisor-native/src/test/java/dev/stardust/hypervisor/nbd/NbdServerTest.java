@@ -113,19 +113,19 @@ class NbdServerTest {
 
     @Test
     void readCompletesWhileFlushesAreInFlight() throws Exception {
-        CountDownLatch begun = new CountDownLatch(3);
+        CountDownLatch begun = new CountDownLatch(15);
         CountDownLatch mayEnd = new CountDownLatch(1);
         disk.holdFlushes(begun, mayEnd);
         try (NbdClient client = NbdClient.ready(socket, "disk-0")) {
             Set<Long> flushes = new TreeSet<>();
-            for (int i = 0; i < 3; i++) {
+            for (int i = 0; i < 15; i++) {
                 flushes.add(client.send(Nbd.CMD_FLUSH, 0, 0, 0));
             }
             begun.await();
             assertEquals(512, client.read(0, 512).length, "it comes before the flushes are done");
             mayEnd.countDown();
             Set<Long> answered = new TreeSet<>();
-            for (int i = 0; i < 3; i++) {
+            for (int i = 0; i < 15; i++) {
                 answered.add(client.answer(0).cookie());
             }
             assertEquals(flushes, answered);

@@ -10,7 +10,7 @@ import java.util.Random;
  * status at random, and submits chains that loop, point anywhere, are huge or change while they are served. It also
  * pauses and restores the device. It checks that only the expected faults occur, no batch takes long, nothing outside
  * RAM changes, and the device serves a valid request after a reset. The seed determines all actions except those of the
- * {@link HostileScribbler}.
+ * {@link HostileScribbler} and of the I/O threads, which every fourth round uses.
  */
 final class HostileDriver {
     static final int INDIRECT = 0x4000;
@@ -33,6 +33,7 @@ final class HostileDriver {
     private final long seed;
     private final Random random;
     private final HostileCounts counts = new HostileCounts();
+    private int rounds;
     private HostileCage cage;
     private TestGuest guest;
     private GuestMemory memory;
@@ -78,6 +79,7 @@ final class HostileDriver {
         mild = random.nextBoolean();
         bringUp(guest.offeredFeatures());
         guest.transport().resume();
+        guest.transport().useThreads(++rounds % 4 == 0);
         scribbler.aim(!mild && random.nextBoolean() ? memory : null);
         try {
             for (long end = counts.steps() + STEPS_A_ROUND; counts.steps() < end; ) {
@@ -89,6 +91,8 @@ final class HostileDriver {
             }
         } finally {
             scribbler.aim(null);
+            guest.transport().pause();
+            guest.transport().useThreads(false);
         }
         cage.expectCanariesAlive();
         for (String fault : guest.faults()) {

@@ -78,6 +78,7 @@ final class WorkerProcess {
         command.addAll(WorkerSettings.DEFAULT_JAVA_OPTIONS);
         command.addAll(JvmOptions.ofThreadLimits());
         command.add(WorkerSettings.heap(use));
+        command.add(WorkerSettings.directMemory(use));
         command.add("-XX:ErrorFile=" + folder.resolve("hs_err.log"));
         command.add("-Djava.io.tmpdir=" + temp(folder));
         if (settings.confined()) {

@@ -52,6 +52,9 @@ public record WorkerSettings(
     /** The heap of other workers, enough for guests of a few GiB. */
     private static final int HEAP_MIB = 64;
 
+    /** Covers a full chunk cache (4 MiB) for each of 50 disks, and the buffers of the I/O threads. */
+    private static final int DISK_BUFFERS_MIB = 288;
+
     /** A worker keeps several page bitmaps of 32 KiB per GiB of guest RAM. One MiB of heap covers this much RAM. */
     private static final int GUEST_MIB_PER_HEAP_MIB = 4096;
 
@@ -88,11 +91,20 @@ public record WorkerSettings(
 
     /** Returns the {@code -Xmx} option for a worker. */
     static String heap(WorkerUse use) {
+        return "-Xmx" + heapMib(use) + "m";
+    }
+
+    /** Returns the option that limits a worker's direct buffers. By default they could not exceed its small heap. */
+    static String directMemory(WorkerUse use) {
+        return "-XX:MaxDirectMemorySize=" + (heapMib(use) + DISK_BUFFERS_MIB) + "m";
+    }
+
+    private static int heapMib(WorkerUse use) {
         int alone = use.only() == null ? 0 : use.only().machineSpec().mappedMib() / GUEST_MIB_PER_HEAP_MIB;
         if (use.only() != null && use.only().persistent() != null) {
             alone += (int) (use.only().persistent().sizeBytes() >> 20) / GUEST_MIB_PER_HEAP_MIB;
         }
-        return "-Xmx" + (use.qemu() && use.only() == null ? QEMUS_HEAP_MIB : HEAP_MIB + alone) + "m";
+        return use.qemu() && use.only() == null ? QEMUS_HEAP_MIB : HEAP_MIB + alone;
     }
 
     public WorkerSettings {

@@ -40,7 +40,8 @@ public final class VmmCommand implements Callable<Integer> {
         START,
         MEMORY,
         BOOT,
-        IO
+        IO,
+        QUEUES
     }
 
     @Option(
@@ -61,8 +62,8 @@ public final class VmmCommand implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PARTS",
             split = ",",
-            description = "Run only these parts, separated by commas: start, memory, boot, io (default: all, or"
-                    + " boot,io without KVM).")
+            description = "Run only these parts, separated by commas: start, memory, boot, io, queues (default: all, or"
+                    + " boot,io,queues without KVM).")
     private List<String> parts;
 
     @Spec
@@ -75,7 +76,7 @@ public final class VmmCommand implements Callable<Integer> {
         String command = "./stardust bench vmm --rounds " + rounds + " --vms " + vms
                 + (parts == null ? "" : " --parts " + String.join(",", parts));
         Report report = new Report("bench-vmm", "Stardust's VMM compared with other VMMs", command, System.out);
-        report.add(MachineDescription.text() + " " + Microvm.version() + ".");
+        report.add(MachineDescription.text() + (runsGuests(wanted) ? " " + Microvm.version() + "." : ""));
         if (parts == null && !wanted.contains(Part.START)) {
             report.add("Start time and memory were not measured: they need KVM, which cannot run guests on this host.");
         }
@@ -94,6 +95,9 @@ public final class VmmCommand implements Callable<Integer> {
             if (wanted.contains(Part.IO)) {
                 new IoPart().measure(folder, report);
             }
+            if (wanted.contains(Part.QUEUES)) {
+                new QueuesPart().measure(report);
+            }
         }
         report.write(Report.home());
         return 0;
@@ -107,8 +111,8 @@ public final class VmmCommand implements Callable<Integer> {
             throw new ParameterException(spec.commandLine(), "--vms must be between 1 and " + MAX_VMS + ", not " + vms);
         }
         if (parts == null) {
-            // These two parts can use a lab machine, so they need no KVM on the host.
-            return GuestRunner.kvm().usable() ? EnumSet.allOf(Part.class) : EnumSet.of(Part.BOOT, Part.IO);
+            // These parts use a lab machine or no guest, so they need no KVM on the host.
+            return GuestRunner.kvm().usable() ? EnumSet.allOf(Part.class) : EnumSet.of(Part.BOOT, Part.IO, Part.QUEUES);
         }
         Set<Part> wanted = EnumSet.noneOf(Part.class);
         for (String part : parts) {
@@ -117,15 +121,22 @@ public final class VmmCommand implements Callable<Integer> {
             } catch (IllegalArgumentException e) {
                 throw new ParameterException(
                         spec.commandLine(),
-                        "unknown part '" + part + "' in --parts: choose from start, memory, boot and io",
+                        "unknown part '" + part + "' in --parts: choose from start, memory, boot, io and queues",
                         e);
             }
         }
         return wanted;
     }
 
+    private static boolean runsGuests(Set<Part> wanted) {
+        return !wanted.equals(EnumSet.of(Part.QUEUES));
+    }
+
     /** Maps each required program to its Debian packages. */
     private static Map<String, String> programs(Set<Part> wanted) {
+        if (!runsGuests(wanted)) {
+            return Map.of();
+        }
         Map<String, String> all = new TreeMap<>(Map.of("gcc", "gcc libc6-dev", Microvm.PROGRAM, "qemu-system-x86"));
         if (wanted.contains(Part.BOOT) || wanted.contains(Part.IO)) {
             all.put("setpriv", "util-linux");
@@ -138,7 +149,7 @@ public final class VmmCommand implements Callable<Integer> {
 
     private static void requirePrerequisites(Set<Part> wanted) {
         if (wanted.contains(Part.START) || wanted.contains(Part.MEMORY)) {
-            GuestRunner.requireKvm("start time and memory", ". Use '--parts boot,io' to run the other parts");
+            GuestRunner.requireKvm("start time and memory", ". Use '--parts boot,io,queues' to run the other parts");
         }
         programs(wanted).forEach((program, debian) -> {
             if (!External.present(program)) {

@@ -5,8 +5,8 @@ import java.io.IOException;
 /**
  * The storage behind a virtio-blk device. This interface keeps the devices independent of the chunk store.
  *
- * <p>A virtio device calls it from one I/O thread at a time, and a {@link dev.stardust.hypervisor.nbd.NbdServer} from
- * several. Addresses are native addresses in this process. The caller has validated them, and they stay mapped for the
+ * <p>A virtio device or a {@link dev.stardust.hypervisor.nbd.NbdServer} calls it from several threads
+ * at once. Addresses are native addresses in this process. The caller has validated them, and they stay mapped for the
  * whole call. Offsets and lengths are in bytes and lie within {@link #sizeBytes()}.
  */
 public interface BlockBackend extends AutoCloseable {

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio.blk;
 
+import dev.stardust.hypervisor.libc.IoThreads;
 import dev.stardust.hypervisor.libc.TimerFd;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
@@ -9,8 +10,8 @@ import dev.stardust.hypervisor.virtio.DeviceHost;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.Wakeup;
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
@@ -21,7 +22,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A virtio block device (virtio 1.2, section 5.2) backed by a {@link BlockBackend}, which the caller closes. Its queues
- * are served one at a time and share one rate limit.
+ * share one rate limit.
+ *
+ * <p>Requests run concurrently, but each queue completes them in order. The incomplete requests are therefore always the
+ * last ones taken, and a pause can put them back without recording them in the saved state.
  *
  * <p>If the backend cannot serve a request yet, for example because the host's disk is full, the request stays in its
  * queue and is retried. The guest sees a slow disk instead of an I/O error. Later requests in the same queue wait too.
@@ -46,12 +50,15 @@ public final class BlockDevice implements VirtioDevice {
     static final long F_DISCARD = 1 << 13;
     static final long F_WRITE_ZEROES = 1 << 14;
 
+    /** Bounds the memory of a disk with many queues. A queue without a request in flight may always take one. */
+    private static final int MAX_IN_FLIGHT = 2 * IoThreads.PER_DISK;
+
     private static final Logger LOG = LoggerFactory.getLogger(BlockDevice.class);
 
     private final BlockBackend backend;
     private final BlockSettings settings;
     private final BlockConfig config;
-    private final BlockRequest request;
+    private final UnsafeBuffer serial = new UnsafeBuffer(new byte[BlockSettings.SERIAL_SIZE]);
     private final BlockSharing sharing;
     private final BlockMetrics metrics = new BlockMetrics();
     private final LongSupplier clockNs;
@@ -61,6 +68,12 @@ public final class BlockDevice implements VirtioDevice {
     /** One timer per queue, which fires when the queue's next request should be retried. */
     private final TimerFd[] timers;
 
+    /** The incomplete requests of each queue, oldest first. */
+    private final List<ArrayDeque<BlockRequest>> inFlight;
+
+    private final ArrayDeque<BlockRequest> free = new ArrayDeque<>();
+    private int inFlightCount;
+    private boolean driverCanFlush;
     private DeviceHost host;
     private boolean failing;
 
@@ -93,10 +106,11 @@ public final class BlockDevice implements VirtioDevice {
         this.settings = settings;
         this.clockNs = clockNs;
         config = new BlockConfig(sectorsOf(backend), settings.queues());
-        UnsafeBuffer serial = new UnsafeBuffer(new byte[BlockSettings.SERIAL_SIZE]);
         serial.putBytes(0, settings.serial().getBytes(StandardCharsets.US_ASCII));
         sharing = new BlockSharing(backend, window);
-        request = new BlockRequest(backend, config, sharing, settings.readOnly(), serial);
+        inFlight = Stream.generate(() -> new ArrayDeque<BlockRequest>())
+                .limit(settings.queues())
+                .toList();
         limiter = new RateLimiter(settings.limit(), clockNs);
         spaceWaits = new BlockedQueues(settings.queues(), space, clockNs);
         timers = Stream.generate(TimerFd::new).limit(settings.queues()).toArray(TimerFd[]::new);
@@ -158,7 +172,7 @@ public final class BlockDevice implements VirtioDevice {
 
     @Override
     public void activate(long features) {
-        request.driverCanFlush((features & F_FLUSH) != 0);
+        driverCanFlush = (features & F_FLUSH) != 0;
         sharing.activate(features);
     }
 
@@ -204,57 +218,107 @@ public final class BlockDevice implements VirtioDevice {
         if (spaceWaits.isBackingOff(queue)) {
             return; // The queue's timer triggers the retry.
         }
-        for (DescriptorChain chain = requests.next(); chain != null; chain = requests.next()) {
-            request.parse(chain);
-            long waitNs = spaceWaits.waits(queue) ? 0 : limiter.take(request.bytes());
-            if (waitNs > 0) {
-                requests.undo(1);
-                timers[queue].set(waitNs);
-                metrics.throttled();
+        ArrayDeque<BlockRequest> taken = inFlight.get(queue);
+        if (spaceWaits.takeRetry(queue)) {
+            // The oldest request may itself be waiting for a later one.
+            for (BlockRequest request : taken) {
+                if (request.blockedBy() != null) {
+                    requests.start(request);
+                }
+            }
+        }
+        do {
+            completeFinished(queue, requests);
+            BackendWaitException wait = taken.isEmpty() ? null : taken.peek().blockedBy();
+            if (wait != null) {
+                timers[queue].set(spaceWaits.scheduleRetry(queue, wait));
                 return;
             }
-            long startNs = clockNs.getAsLong();
-            int status;
-            try {
-                status = execute();
-            } catch (BackendWaitException e) {
-                requests.undo(1);
-                timers[queue].set(spaceWaits.scheduleRetry(queue, e));
-                return;
-            }
+        } while (startNext(queue, requests) && !requests.turnIsOver());
+        completeFinished(queue, requests);
+    }
+
+    /** Returns false if the queue is empty, or if its next request must wait for a timer or a completion. */
+    private boolean startNext(int queue, DeviceQueue requests) {
+        ArrayDeque<BlockRequest> taken = inFlight.get(queue);
+        if (!taken.isEmpty()
+                && (inFlightCount >= MAX_IN_FLIGHT
+                        || taken.size() == requests.size()
+                        || spaceWaits.waits(queue)
+                        || taken.peek().isExclusive())) {
+            return false;
+        }
+        DescriptorChain chain = requests.next();
+        if (chain == null) {
+            return false;
+        }
+        if (free.isEmpty()) {
+            free.push(new BlockRequest(backend, config, sharing, settings.readOnly(), serial, clockNs));
+        }
+        BlockRequest request = free.peek();
+        request.parse(chain, driverCanFlush);
+        if ((request.waitsForEarlier() && !taken.isEmpty()) || throttle(queue, request)) {
+            requests.undo(1);
+            return false;
+        }
+        taken.add(free.pop());
+        inFlightCount++;
+        requests.start(request);
+        return true;
+    }
+
+    /** Charges the rate limit, or sets the queue's timer and returns true. */
+    private boolean throttle(int queue, BlockRequest request) {
+        long waitNs = spaceWaits.waits(queue) ? 0 : limiter.take(request.bytes());
+        if (waitNs > 0) {
+            timers[queue].set(waitNs);
+            metrics.throttled();
+        }
+        return waitNs > 0;
+    }
+
+    private void completeFinished(int queue, DeviceQueue requests) {
+        ArrayDeque<BlockRequest> taken = inFlight.get(queue);
+        while (!taken.isEmpty() && taken.peek().isDone() && taken.peek().blockedBy() == null) {
+            BlockRequest request = taken.remove();
+            inFlightCount--;
+            free.push(request);
             spaceWaits.unblock(queue);
-            request.answer(status);
-            requests.used(chain, request.writtenBytes());
+            request.answer();
+            requests.used(request.chain(), request.writtenBytes());
             requests.publish();
-            if (status == BlockRequest.S_OK) {
-                metrics.succeeded(request.type(), request.bytes(), clockNs.getAsLong() - startNs);
-            } else {
-                metrics.failed();
-            }
-            if (requests.turnIsOver()) {
-                return;
-            }
+            record(request);
         }
     }
 
-    private int execute() throws BackendWaitException {
+    private void record(BlockRequest request) {
+        if (request.succeeded()) {
+            failing = false;
+            metrics.succeeded(request.type(), request.bytes(), request.durationNs());
+            return;
+        }
+        metrics.failed();
+        if (request.failure() != null && !failing) {
+            failing = true;
+            LOG.warn(
+                    "disk {}: request of type {} at sector {} failed",
+                    settings.serial(),
+                    request.type(),
+                    request.sector(),
+                    request.failure());
+        }
+    }
+
+    /** {@inheritDoc} A finished request behind a blocked one runs again later, which the guest cannot observe. */
+    @Override
+    public void settle(int queue, DeviceQueue requests) {
+        ArrayDeque<BlockRequest> taken = inFlight.get(queue);
         try {
-            int status = request.execute();
-            failing &= status != BlockRequest.S_OK;
-            return status;
-        } catch (BackendWaitException e) {
-            throw e;
-        } catch (IOException e) {
-            if (!failing) {
-                failing = true;
-                LOG.warn(
-                        "disk {}: request of type {} at sector {} failed",
-                        settings.serial(),
-                        request.type(),
-                        request.sector(),
-                        e);
-            }
-            return BlockRequest.S_IOERR;
+            completeFinished(queue, requests);
+        } finally {
+            requests.undo(taken.size());
+            inFlightCount -= taken.size();
+            taken.clear();
         }
     }
 

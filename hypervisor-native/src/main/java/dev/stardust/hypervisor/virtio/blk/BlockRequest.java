@@ -1,13 +1,15 @@
 package dev.stardust.hypervisor.virtio.blk;
 
 import dev.stardust.hypervisor.virtio.DescriptorChain;
+import dev.stardust.hypervisor.virtio.IoTask;
 import java.io.IOException;
 import java.nio.ByteOrder;
+import java.util.function.LongSupplier;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Parses and executes a virtio block request (virtio 1.2, section 5.2.6). Call {@link #parse}, then {@link #execute}.
+ * Parses and executes a virtio block request (virtio 1.2, section 5.2.6). Call {@link #parse}, then start it.
  * One object is reused for successive requests, and standard requests do not allocate.
  *
  * <pre>
@@ -22,7 +24,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  *  +-----------------+---------------+----------------------------+
  * </pre>
  */
-final class BlockRequest {
+final class BlockRequest extends IoTask {
     static final int HEADER_SIZE = 16;
     static final int RANGE_SIZE = 16;
 
@@ -48,37 +50,42 @@ final class BlockRequest {
     private final boolean readOnly;
     private final DirectBuffer serial;
     private final UnsafeBuffer header = new UnsafeBuffer(new byte[HEADER_SIZE + BlockConfig.MAX_RANGES * RANGE_SIZE]);
+    private final LongSupplier clockNs;
     private boolean durable;
-    private DescriptorChain chain;
     private int type;
     private long sector;
     private long bytes;
     private long writtenBytes;
+    private int responseBytes;
+    private int status;
+    private IOException failure;
+    private long durationNs;
 
     BlockRequest(
-            BlockBackend backend, BlockConfig config, BlockSharing sharing, boolean readOnly, DirectBuffer serial) {
+            BlockBackend backend,
+            BlockConfig config,
+            BlockSharing sharing,
+            boolean readOnly,
+            DirectBuffer serial,
+            LongSupplier clockNs) {
         this.backend = backend;
         this.config = config;
         this.sharing = sharing;
         this.readOnly = readOnly;
         this.serial = serial;
-    }
-
-    /**
-     * Records whether the driver supports flush requests. If it does not, every write is flushed before it completes.
-     */
-    void driverCanFlush(boolean canFlush) {
-        durable = !canFlush;
+        this.clockNs = clockNs;
     }
 
     /**
      * Parses a request's header.
      *
+     * @param driverCanFlush if false, a write is flushed before it completes
      * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if the header is incomplete
      */
-    void parse(DescriptorChain request) {
+    void parse(DescriptorChain request, boolean driverCanFlush) {
         request.readFirst(header, HEADER_SIZE);
-        chain = request;
+        assign(request);
+        durable = !driverCanFlush;
         type = header.getInt(0, LE);
         sector = header.getLong(8, LE);
         bytes = switch (type) {
@@ -108,15 +115,58 @@ final class BlockRequest {
         return writtenBytes;
     }
 
-    /** Executes the request. Returns the status to pass to {@link #answer}. */
-    int execute() throws IOException {
+    /** A flush must cover the earlier writes of its queue, and the sharing requests cannot be repeated. */
+    boolean waitsForEarlier() {
+        return type == T_FLUSH || isExclusive();
+    }
+
+    boolean isExclusive() {
+        return sharing.serves(type);
+    }
+
+    boolean succeeded() {
+        return status == S_OK;
+    }
+
+    /** Returns the backend's exception, or null. */
+    IOException failure() {
+        return failure;
+    }
+
+    /** Returns why the request must be retried, or null if it is still running or has a result. */
+    BackendWaitException blockedBy() {
+        return isDone() && failure instanceof BackendWaitException wait ? wait : null;
+    }
+
+    long durationNs() {
+        return durationNs;
+    }
+
+    @Override
+    protected void perform() {
+        long startNs = clockNs.getAsLong();
+        long stamp = isExclusive() ? sharing.lock().writeLock() : sharing.lock().readLock();
+        try {
+            failure = null;
+            status = execute();
+            responseBytes = isExclusive() ? sharing.responseBytes() : 0;
+        } catch (IOException e) {
+            failure = e;
+            status = S_IOERR;
+        } finally {
+            sharing.lock().unlock(stamp);
+        }
+        durationNs = clockNs.getAsLong() - startNs;
+    }
+
+    private int execute() throws IOException {
         return switch (type) {
             case T_IN -> read();
             case T_OUT -> write();
             case T_FLUSH -> flush();
             case T_GET_ID -> getId();
             case T_DISCARD, T_WRITE_ZEROES -> readOnly ? S_UNSUPP : clear();
-            default -> sharing.serves(type) ? sharing.execute(type, chain) : S_UNSUPP;
+            default -> sharing.serves(type) ? sharing.execute(type, chain()) : S_UNSUPP;
         };
     }
 
@@ -125,12 +175,12 @@ final class BlockRequest {
      *
      * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if the request has no writable byte
      */
-    void answer(int status) {
-        chain.writeLast(status);
+    void answer() {
+        chain().writeLast(status);
         boolean filled = status == S_OK && (type == T_IN || type == T_GET_ID);
-        writtenBytes = filled ? chain.writableBytes() : STATUS_SIZE;
-        if (status == S_OK && sharing.serves(type)) {
-            writtenBytes += sharing.responseBytes();
+        writtenBytes = filled ? chain().writableBytes() : STATUS_SIZE;
+        if (status == S_OK) {
+            writtenBytes += responseBytes;
         }
     }
 
@@ -142,7 +192,7 @@ final class BlockRequest {
         if (!onDisk()) {
             return S_IOERR;
         }
-        BlockTransfer.read(backend, sector * BlockDevice.SECTOR_SIZE, chain, 0, bytes);
+        BlockTransfer.read(backend, sector * BlockDevice.SECTOR_SIZE, chain(), 0, bytes);
         return S_OK;
     }
 
@@ -153,7 +203,7 @@ final class BlockRequest {
         if (sharing.isMapped(sector, bytes)) {
             return SharingRequests.S_MAPPED;
         }
-        BlockTransfer.write(backend, sector * BlockDevice.SECTOR_SIZE, chain, HEADER_SIZE);
+        BlockTransfer.write(backend, sector * BlockDevice.SECTOR_SIZE, chain(), HEADER_SIZE);
         return written();
     }
 
@@ -170,25 +220,26 @@ final class BlockRequest {
     }
 
     private int getId() {
-        if (chain.writableBytes() < BlockSettings.SERIAL_SIZE + STATUS_SIZE) {
+        if (chain().writableBytes() < BlockSettings.SERIAL_SIZE + STATUS_SIZE) {
             return S_IOERR;
         }
-        chain.writeFirst(serial, BlockSettings.SERIAL_SIZE);
+        chain().writeFirst(serial, BlockSettings.SERIAL_SIZE);
         return S_OK;
     }
 
     /** Validates all ranges, and then discards or zeroes them. */
     private int clear() throws IOException {
-        long length = chain.readableBytes() - HEADER_SIZE;
+        bytes = 0;
+        long length = chain().readableBytes() - HEADER_SIZE;
         if (length == 0 || length % RANGE_SIZE != 0 || length > BlockConfig.MAX_RANGES * RANGE_SIZE) {
             return S_IOERR;
         }
         int end = HEADER_SIZE + (int) length;
-        chain.readFirst(header, end);
+        chain().readFirst(header, end);
         for (int at = HEADER_SIZE; at < end; at += RANGE_SIZE) {
-            int status = checkRange(at);
-            if (status != S_OK) {
-                return status;
+            int result = checkRange(at);
+            if (result != S_OK) {
+                return result;
             }
         }
         for (int at = HEADER_SIZE; at < end; at += RANGE_SIZE) {

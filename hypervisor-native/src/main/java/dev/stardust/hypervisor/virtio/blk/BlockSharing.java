@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.HexFormat;
+import java.util.concurrent.locks.StampedLock;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -34,6 +35,7 @@ final class BlockSharing {
     private final long offered;
     private final ChunkMappings mappings;
     private final SharingRequests requests;
+    private final StampedLock lock = new StampedLock();
     private long accepted;
     private int responseBytes;
 
@@ -47,6 +49,11 @@ final class BlockSharing {
         mappings = new ChunkMappings(content, window);
         requests = new SharingRequests(backend, mappings);
         reset();
+    }
+
+    /** Held exclusively by the extension's requests and shared by the others, so that no chunk is mapped during a write. */
+    StampedLock lock() {
+        return lock;
     }
 
     long features() {

@@ -14,6 +14,7 @@ final class BlockedQueues {
     private final LongSupplier clockNs;
     private final boolean[] waits;
     private final boolean[] reported;
+    private final boolean[] scheduled;
     private final long[] sinceNs;
     private final long[] retryNs;
 
@@ -22,6 +23,7 @@ final class BlockedQueues {
         this.clockNs = clockNs;
         waits = new boolean[queues];
         reported = new boolean[queues];
+        scheduled = new boolean[queues];
         sinceNs = new long[queues];
         retryNs = new long[queues];
     }
@@ -34,6 +36,13 @@ final class BlockedQueues {
     /** Returns whether the queue's next request was already tried and is blocked. */
     boolean waits(int queue) {
         return waits[queue];
+    }
+
+    /** Returns true once for each scheduled retry. */
+    boolean takeRetry(int queue) {
+        boolean due = scheduled[queue];
+        scheduled[queue] = false;
+        return due;
     }
 
     /** Records that the queue's next request is blocked. Returns the retry delay in nanoseconds. */
@@ -50,12 +59,14 @@ final class BlockedQueues {
         }
         long restNs = why.retryNs(waitedNs, RETRY_NS);
         retryNs[queue] = nowNs + restNs;
+        scheduled[queue] = true;
         return restNs;
     }
 
     /** Records that the queue's next request was completed or cancelled. */
     void unblock(int queue) {
         waits[queue] = false;
+        scheduled[queue] = false;
         if (reported[queue]) {
             reported[queue] = false;
             watch.ends();

@@ -10,7 +10,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * The chunks that a guest has mapped from one disk. The device rejects writes to them, so the disk always has their
- * content, and a saved state needs only their positions. Guarded by the lock of the disk's transport.
+ * content, and a saved state needs only their positions. Guarded by {@link BlockSharing#lock}.
  */
 final class ChunkMappings implements SharingRequests.Mapper {
     /** Shorter than the time that a node waits for its worker. */
@@ -38,12 +38,14 @@ final class ChunkMappings implements SharingRequests.Mapper {
                 return ChunkWindow.address(mapping.slot());
             }
         }
-        int slot = window.freeSlot();
-        if (slot < 0) {
-            return NO_ADDRESS;
+        synchronized (window) { // The machine's other disks use the same slots.
+            int slot = window.freeSlot();
+            if (slot < 0) {
+                return NO_ADDRESS;
+            }
+            add(new Mapping(slot, chunk));
+            return ChunkWindow.address(slot);
         }
-        add(new Mapping(slot, chunk));
-        return ChunkWindow.address(slot);
     }
 
     private void add(Mapping mapping) throws IOException {

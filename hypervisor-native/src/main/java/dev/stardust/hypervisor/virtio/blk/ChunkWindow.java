@@ -37,7 +37,7 @@ public final class ChunkWindow implements AutoCloseable {
         return ADDRESS + slot * SLOT_BYTES;
     }
 
-    /** Returns the lowest free slot, or -1. One thread serves all disks of a machine, so the slot stays free. */
+    /** Returns the lowest free slot, or -1. The slot stays free while the caller holds this object's lock. */
     synchronized int freeSlot() {
         int slot = used.nextClearBit(0);
         return slot < SLOTS && USED_IN_PROCESS.get() < SLOTS_PER_PROCESS ? slot : -1;

@@ -2,7 +2,9 @@ package dev.stardust.hypervisor.virtio.scsi;
 
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
+import dev.stardust.hypervisor.virtio.DeviceHost;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
+import dev.stardust.hypervisor.virtio.IoTask;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockSettings;
@@ -36,6 +38,13 @@ public final class ScsiDevice implements VirtioDevice {
     private final ScsiRequest request;
     private final ScsiMetrics metrics = new ScsiMetrics();
     private final LongSupplier clockNs;
+    private final Command command = new Command();
+    private DeviceHost host;
+
+    /** Whether a command is in flight. It owns the drive's state, so all other requests wait. */
+    private boolean busy;
+
+    private boolean controlWaits;
     private boolean failing;
     private boolean closed;
 
@@ -90,6 +99,11 @@ public final class ScsiDevice implements VirtioDevice {
     }
 
     @Override
+    public void attach(DeviceHost newHost) {
+        host = newHost;
+    }
+
+    @Override
     public void activate(long features) {
         // The device has no features to negotiate.
     }
@@ -122,16 +136,66 @@ public final class ScsiDevice implements VirtioDevice {
         if (queue == EVENT_QUEUE) {
             return;
         }
-        for (DescriptorChain chain = requests.next(); chain != null; chain = requests.next()) {
-            requests.used(chain, queue == CONTROL_QUEUE ? control.answer(chain) : command(chain));
-            requests.publish();
+        if (queue == CONTROL_QUEUE) {
+            controlWaits = busy;
+        } else {
+            completeFinished(requests);
+        }
+        while (!busy) {
+            if (controlWaits) {
+                controlWaits = false;
+                host.wake(CONTROL_QUEUE);
+                host.wake(REQUEST_QUEUE);
+                return;
+            }
+            DescriptorChain chain = requests.next();
+            if (chain == null) {
+                return;
+            }
+            if (queue == CONTROL_QUEUE) {
+                requests.used(chain, control.answer(chain));
+                requests.publish();
+            } else {
+                busy = true;
+                command.assign(chain);
+                requests.start(command);
+                completeFinished(requests);
+            }
             if (requests.turnIsOver()) {
                 return;
             }
         }
     }
 
-    private long command(DescriptorChain chain) {
+    private void completeFinished(DeviceQueue requests) {
+        if (busy && command.isDone()) {
+            busy = false;
+            requests.used(command.chain(), request.writtenBytes());
+            requests.publish();
+        }
+    }
+
+    @Override
+    public void settle(int queue, DeviceQueue requests) {
+        if (queue == REQUEST_QUEUE) {
+            try {
+                completeFinished(requests);
+            } finally {
+                requests.undo(busy ? 1 : 0);
+                busy = false;
+                controlWaits = false;
+            }
+        }
+    }
+
+    private final class Command extends IoTask {
+        @Override
+        protected void perform() {
+            execute(chain());
+        }
+    }
+
+    private void execute(DescriptorChain chain) {
         long startNs = clockNs.getAsLong();
         boolean good = request.answer(chain);
         metrics.command(good);
@@ -142,7 +206,6 @@ public final class ScsiDevice implements VirtioDevice {
             failing = true;
             LOG.warn("CD {} cannot be read", serial, request.failure());
         }
-        return request.writtenBytes();
     }
 
     @Override
