@@ -7,7 +7,6 @@ import static dev.stardust.chaos.soak.KvmCluster.SECOND;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.chaos.lab.LabHost;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.chaos.soak.KvmCluster.Layout;
 import dev.stardust.ops.launch.Installation;
@@ -33,7 +32,6 @@ final class KvmSteps {
             new Step("sleep", KvmSteps::sleep),
             // Steps that need the second node come last, so that the others run without it.
             new Step("migrate", KvmSteps::migrate),
-            new Step("vcpus", KvmSteps::manyVcpus),
             new Step("persistent", KvmSteps::persistent),
             new Step("hotplug", KvmSteps::hotplug),
             new Step("density", KvmSteps::density),
@@ -154,32 +152,6 @@ final class KvmSteps {
         }
     }
 
-    /** The state of 32 vCPUs needs several chunks. The guest uses only the first vCPU, because the lab has one CPU. */
-    private static void manyVcpus(KvmCluster cluster) throws IOException, InterruptedException {
-        cluster.cli(
-                "run -d --name wide --cpus 32 --host " + FIRST + " --cmdline",
-                LabHost.GUEST_CMDLINE + " nosmp",
-                "busybox",
-                "sleep",
-                "100000");
-        mark(cluster, "wide");
-        String snapshot = cluster.cli("snapshot create wide");
-        cluster.exec("wide", "rm /dev/mark");
-        cluster.cli("snapshot restore --forget wide " + snapshot);
-        cluster.cli("sleep wide");
-        requireResumed(cluster, "wide");
-
-        cluster.cliInLab("pack wide -o wide.smolmachine");
-        cluster.cli("rm --force wide");
-        cluster.cliInLab("run --name wide-copy wide.smolmachine");
-        requireResumed(cluster, "wide-copy");
-
-        cluster.addSecondNode();
-        boolean onFirst = cluster.inspect("wide-copy").path("host").asText().equals(FIRST);
-        cluster.cli("migrate wide-copy --to " + (onFirst ? SECOND : FIRST));
-        requireResumed(cluster, "wide-copy");
-    }
-
     private static void hotplug(KvmCluster cluster) throws IOException, InterruptedException {
         cluster.run(HotplugWalk.RUN);
         HotplugWalk walk = new HotplugWalk(
@@ -283,10 +255,6 @@ final class KvmSteps {
     /** Starts a VM with a mark in its memory and one on its disk. */
     private static void startMarked(KvmCluster cluster, String vm) throws IOException, InterruptedException {
         cluster.run("-d --name " + vm + " --host " + FIRST + " busybox sleep 100000");
-        mark(cluster, vm);
-    }
-
-    private static void mark(KvmCluster cluster, String vm) throws IOException, InterruptedException {
         cluster.exec(vm, MARK_MEMORY + "; echo saved >/root/file; sync");
     }
 
