@@ -229,7 +229,7 @@ public final class Member implements AutoCloseable {
                 ContainerSupport.warning().orElse(null),
                 ClusterNetwork.problem().orElse(null),
                 hypervisors.cpuFeatures(),
-                null);
+                vms.selfTest().flatMap(SelfTestRuntime::vmmProblem).orElse(null));
     }
 
     private void releaseLease() throws InterruptedException {

@@ -83,6 +83,10 @@ final class SelfTestRuntime implements AutoCloseable {
         return test.result();
     }
 
+    Optional<String> vmmProblem() {
+        return vmmProblem;
+    }
+
     private void publish() {
         if (update(catalog.now()).then().isEmpty()) {
             return;

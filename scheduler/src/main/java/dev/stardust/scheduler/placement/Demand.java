@@ -152,11 +152,11 @@ public record Demand(
      * or no choice if the VM has nothing to boot instead. Internal: not part of the supported API.
      */
     public Demand starting(Picture picture, ResolvedSpec spec) {
-        if (StartSource.of(spec).isColdBoot()) {
+        String saved = StartSource.of(spec).isColdBoot() ? null : spec.cpus().features();
+        if (saved == null && spec.needs().isEmpty()) {
             return this;
         }
-        Function<String, Optional<String>> refusals =
-                CpuFit.refusals(picture, spec, spec.cpus().features());
+        Function<String, Optional<String>> refusals = CpuFit.refusals(picture, spec, spec.needs(), saved);
         boolean canBoot = spec.linux() != null || spec.boot().kernel() != null;
         return new Demand(
                 vm,
@@ -180,7 +180,7 @@ public record Demand(
     /** Returns a copy for the live migration of a guest with this status. Internal: not part of the supported API. */
     public Demand migrating(Picture picture, VmView guest) {
         Function<String, Optional<String>> refusals =
-                CpuFit.refusals(picture, picture.vms().get(vm).spec(), guest.cpuFeatures());
+                CpuFit.refusals(picture, picture.vms().get(vm).spec(), guest.hypervisorName(), guest.cpuFeatures());
         return new Demand(
                 vm,
                 mibOn,

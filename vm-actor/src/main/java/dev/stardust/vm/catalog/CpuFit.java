@@ -18,20 +18,20 @@ public final class CpuFit {
     /**
      * Returns, by host id, why the host would refuse a guest, as a phrase that follows the host's name.
      *
+     * @param hypervisor the name of the hypervisor that the guest needs; empty for any
      * @param features the text of the guest's {@link CpuFeatureSet}, or null
      */
-    public static Function<String, Optional<String>> refusals(Picture picture, ResolvedSpec vm, String features) {
-        if (features == null) {
-            return host -> Optional.empty();
-        }
-        CpuFeatureSet guest = CpuFeatureSet.parse(features);
-        return host -> picture.find(Kind.HOSTS, host).flatMap(entry -> refusal(entry, vm, guest));
+    public static Function<String, Optional<String>> refusals(
+            Picture picture, ResolvedSpec vm, String hypervisor, String features) {
+        boolean linuxOnVmm = vm.linux() != null && hypervisor.equals(Hypervisor.KVM.label());
+        Optional<CpuFeatureSet> guest = Optional.ofNullable(features).map(CpuFeatureSet::parse);
+        return id -> picture.find(Kind.HOSTS, id)
+                .flatMap(host -> linuxOnVmm && host.vmmProblem() != null
+                        ? Optional.of("cannot run Linux on Stardust's VMM (" + host.vmmProblem() + ")")
+                        : guest.flatMap(seen -> refusal(host, seen)));
     }
 
-    private static Optional<String> refusal(HostEntry host, ResolvedSpec vm, CpuFeatureSet guest) {
-        if (vm.linux() != null && guest.hypervisor().equals(Hypervisor.KVM.label()) && host.vmmProblem() != null) {
-            return Optional.of("cannot run Linux on Stardust's VMM (" + host.vmmProblem() + ")");
-        }
+    private static Optional<String> refusal(HostEntry host, CpuFeatureSet guest) {
         return offeredBy(host).stream()
                 .filter(offered -> withoutAccelerator(offered).equals(withoutAccelerator(guest)))
                 .findFirst()

@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
+import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineSpec;
@@ -21,6 +22,7 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.agrona.UnsafeApi;
 
@@ -51,11 +53,13 @@ final class SelfTestMain {
         try {
             WorkerRuntime.confineHelper();
             new SelfTestMain(directory.resolve(Transcript.CONSOLE_FILE))
-                    .run(new BootSpec(
-                            directory.resolve("kernel"),
-                            directory.resolve("initrd"),
-                            "console=ttyS0 quiet panic=-1 stardust.selftest " + args[1],
-                            BootSpec.Protocol.AUTO));
+                    .run(
+                            new BootSpec(
+                                    directory.resolve("kernel"),
+                                    directory.resolve("initrd"),
+                                    "console=ttyS0 quiet panic=-1 stardust.selftest " + args[1],
+                                    BootSpec.Protocol.AUTO),
+                            offeredVectors(args[1]));
         } catch (IOException | RuntimeException e) {
             finish(Transcript.ERROR, Causes.text(e));
         }
@@ -70,7 +74,7 @@ final class SelfTestMain {
         Runtime.getRuntime().halt(1);
     }
 
-    private void run(BootSpec boot) throws IOException {
+    private void run(BootSpec boot, String vectors) throws IOException {
         print(Transcript.STAGE, "during the boot");
         KvmMachine first = create(boot);
         runRounds(first);
@@ -90,9 +94,19 @@ final class SelfTestMain {
 
         print(Transcript.STAGE, "after a restore");
         runRounds(second);
-        finish(
-                Transcript.PASSED,
-                Transcript.read(console).last(Transcript.VECTORS).orElse("vector"));
+        String used = Transcript.read(console).last(Transcript.VECTORS).orElse("no");
+        if (!used.equals(vectors)) {
+            // Linux turns XSAVE off if CPUID describes it inconsistently.
+            finish(Transcript.FAILED, "Linux used " + used + " registers, but the VMM offers " + vectors);
+        }
+        finish(Transcript.PASSED, used);
+    }
+
+    private static String offeredVectors(String kernelParameters) {
+        Set<String> features = List.of(kernelParameters.split(" ")).contains("noxsave")
+                ? Set.of()
+                : KvmSystem.shared().offeredFeatures().names();
+        return features.contains("avx512f") ? "AVX-512" : features.contains("avx") ? "AVX" : "SSE";
     }
 
     private KvmMachine create(BootSpec boot) {

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 /** Runs {@link SelfTestMain} in a worker's sandbox, and measures how long the host keeps it waiting. */
 final class SelfTestProcess {
     private static final long POLL_MS = 100;
+    private static final Path PROC = Path.of("/proc");
 
     private SelfTestProcess() {}
 
@@ -28,11 +29,14 @@ final class SelfTestProcess {
         try {
             // Counting polls leaves out the time in which this process was frozen too, and shows that time as a delay.
             long startNs = System.nanoTime();
+            Duration stalledBefore = HostStalls.total(PROC);
             for (long ms = 0; ms < limit.toMillis() && !exited; ms += POLL_MS) {
                 exited = process.waitFor(POLL_MS, TimeUnit.MILLISECONDS);
             }
-            delayed =
-                    Duration.ofNanos(System.nanoTime() - startNs).minus(limit).plus(runQueueTime(process.pid(), limit));
+            delayed = Duration.ofNanos(System.nanoTime() - startNs)
+                    .minus(limit)
+                    .plus(runQueueTime(process.pid(), limit))
+                    .plus(HostStalls.total(PROC).minus(stalledBefore));
         } finally {
             // The wait is bounded, because a process that hangs in KVM may ignore even SIGKILL.
             process.destroyForcibly().waitFor(1, TimeUnit.SECONDS);

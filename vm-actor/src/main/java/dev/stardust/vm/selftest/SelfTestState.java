@@ -13,7 +13,7 @@ record SelfTestState(Platform platform, Verdict verdict, Attempt undecided) {
     /** A verdict is valid while these are unchanged. */
     record Platform(String cpu, String hostKernel, String version) {}
 
-    /** @param guestKernel the manifest of the kernel that the test booted */
+    /** @param guestKernel the manifests of the kernel that the test booted, and of its modules */
     record Verdict(Platform platform, String guestKernel, boolean passed, String detail, String log) {}
 
     /** A failure may be due to the guest's kernel, so another kernel gets another test. */

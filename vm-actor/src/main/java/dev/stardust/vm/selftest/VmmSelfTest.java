@@ -128,7 +128,13 @@ public final class VmmSelfTest implements AutoCloseable {
     }
 
     private Optional<KernelEntry> due() {
-        return kernels.get().filter(kernel -> !state.isDecided(kernel.image().manifest()));
+        return kernels.get().filter(kernel -> !state.isDecided(idOf(kernel)));
+    }
+
+    /** A kernel that was first imported without its modules gets another test. */
+    private static String idOf(KernelEntry kernel) {
+        return kernel.image().manifest()
+                + (kernel.modules() == null ? "" : " " + kernel.modules().manifest());
     }
 
     private void test() {
@@ -164,7 +170,7 @@ public final class VmmSelfTest implements AutoCloseable {
 
     private void record(Attempt attempt, KernelEntry kernel) {
         LOG.info("self-test of the VMM with Linux {}: {}: {}", kernel.version(), attempt.outcome(), attempt.detail());
-        SelfTestState next = state.after(attempt, kernel.image().manifest());
+        SelfTestState next = state.after(attempt, idOf(kernel));
         listener.accept(next.problem());
         if (next.undecided() == null) {
             try {
@@ -177,8 +183,7 @@ public final class VmmSelfTest implements AutoCloseable {
     }
 
     public SelfTestResult result() {
-        return state.result(
-                kernels.get().map(kernel -> kernel.image().manifest()).orElse(null));
+        return state.result(kernels.get().map(VmmSelfTest::idOf).orElse(null));
     }
 
     @Override

@@ -123,6 +123,17 @@ class VmmSelfTestTest {
     }
 
     @Test
+    void swappingAndStolenTimeCountAsLoad() throws Exception {
+        Files.writeString(
+                data.resolve("stat"),
+                "cpu  9 9 9 9 9 9 9 400 0 0\ncpu0 1 2 3 4 5 6 7 100 0 0\ncpu1 1 2 3 4 5 6 7 300 0 0\n");
+        Files.writeString(
+                Files.createDirectory(data.resolve("pressure")).resolve("memory"),
+                "some avg10=0.00 total=3000000\nfull avg10=0.00 total=1000000\n");
+        assertEquals(Duration.ofSeconds(5), HostStalls.total(data));
+    }
+
+    @Test
     void ignoresControlCharactersAndAnIncompleteLine() throws Exception {
         Path file = Files.writeString(data.resolve("console"), "selftest:failed:a\033b\r\nselftest:failed:c");
         assertEquals(List.of("ab"), Transcript.read(file).values(Transcript.FAILED));
