@@ -27,7 +27,7 @@ final class PublicTypes {
             + "|api\\.(NodeOperations|ConsoleInput|Job|(Boot|Image|Kernel|Volume)Request))");
 
     /** JNR implements this interface in a class loader of its own. */
-    private static final Set<String> USED_BY_REFLECTION = Set.of("chunk.crypto.CryptoLibrary");
+    private static final Set<String> USED_BY_REFLECTION = Set.of("cluster.security.cipher.CryptoLibrary");
 
     private static final Pattern REFERENCE = Pattern.compile("dev/stardust/((?:[a-z0-9]+/)+)([A-Z]\\w*)");
 

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.crypto;
 
+import dev.stardust.cluster.security.cipher.NativeCipher;
 import java.nio.ByteBuffer;
 
 /**
@@ -20,10 +21,9 @@ public interface Xts {
         if (!DataKey.hasNativeCiphers()) {
             return new JavaXts(data, tweak, encrypts);
         }
-        NativeCipher cipher = new NativeCipher(NativeCipher.XTS);
-        cipher.init(
+        NativeCipher cipher = NativeCipher.xts(
                 encrypts,
                 ByteBuffer.allocate(2 * DataKey.BYTES).put(data).put(tweak).array());
-        return cipher::block;
+        return (number, in, out) -> cipher.block(number, in, out, BLOCK_BYTES);
     }
 }

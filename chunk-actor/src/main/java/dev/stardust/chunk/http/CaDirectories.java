@@ -1,6 +1,7 @@
 package dev.stardust.chunk.http;
 
 import dev.stardust.cluster.security.Trust;
+import dev.stardust.cluster.security.cipher.GcmProvider;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -52,6 +53,7 @@ final class CaDirectories {
 
     /** Returns a factory that also trusts the authorities of these sites, or null if Java's default suffices. */
     SSLSocketFactory socketsFor(String... sites) throws IOException {
+        GcmProvider.install();
         Set<X509Certificate> authorities = new LinkedHashSet<>(hostAuthorities());
         Set<String> names = new LinkedHashSet<>();
         for (String site : sites) {

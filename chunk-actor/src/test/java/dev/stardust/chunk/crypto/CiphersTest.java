@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import java.util.function.IntFunction;
@@ -42,7 +44,17 @@ class CiphersTest {
     }
 
     @Test
-    void bothImplementationsOfGcmAgreeAndDetectChanges() {
+    void theLibraryDecryptsARecordThatTheJdkEncrypted() {
+        assertTrue(DataKey.hasNativeCiphers(), "libgcrypt.so.20 is missing");
+        byte[] stored = HexFormat.of()
+                .parseHex("8e0a19c61844a38624807611d345e4ecc9387b27d87a8fb20de3455a1b0ba70bdcabbd0f706ae39f491efb9db1");
+        ByteBuffer out = ByteBuffer.allocate(stored.length);
+        assertTrue(new DataKey(new byte[DataKey.BYTES]).decrypt(ByteBuffer.wrap(stored), out));
+        assertEquals(StandardCharsets.US_ASCII.encode("a page of a guest"), out.flip());
+    }
+
+    @Test
+    void heapAndDirectBuffersAgreeAndDetectChanges() {
         List<IntFunction<ByteBuffer>> kinds = List.of(ByteBuffer::allocate, ByteBuffer::allocateDirect);
         for (int length : List.of(0, 1, 70_001)) {
             for (IntFunction<ByteBuffer> writer : kinds) {

@@ -1,12 +1,11 @@
 package dev.stardust.cluster.security;
 
+import dev.stardust.cluster.security.cipher.AesGcm;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
 import java.util.HexFormat;
-import javax.crypto.Cipher;
 import javax.crypto.Mac;
-import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
@@ -19,8 +18,6 @@ public final class FrameSeal {
     public static final int EXTRA_BYTES = 24;
 
     private static final int KEY_BYTES = 32;
-    private static final int TAG_BITS = 128;
-    private static final int NONCE_BYTES = 12;
 
     /** The key changes after 2^KEY_SHIFT frames. */
     private static final int KEY_SHIFT = 18;
@@ -28,19 +25,16 @@ public final class FrameSeal {
     private static final String HMAC = "HmacSHA256";
 
     private final byte[] secret;
-    private final Cipher cipher;
-    private SecretKeySpec key;
-    private long keyNumber = -1;
+    private final AesGcm cipher = new AesGcm();
+    private byte[] key;
+    private long keyNumber;
     private long counter;
 
     /** Creates a cipher with a secret from {@link #newSecret}. */
     public FrameSeal(String secret) {
         this.secret = HexFormat.of().parseHex(secret);
-        try {
-            cipher = Cipher.getInstance("AES/GCM/NoPadding");
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException(e);
-        }
+        // The first HMAC in a JVM is slow. During a transfer, the sender would take that delay for a slow link.
+        selectKey(0);
     }
 
     /** Returns a new secret, which must be used for only one stream. */
@@ -62,45 +56,41 @@ public final class FrameSeal {
 
     /** Encrypts the first {@code length} bytes of {@code plain} into {@code sealed}. */
     public void seal(byte kind, long sequence, byte[] plain, int length, byte[] sealed) {
-        try {
-            ByteBuffer.wrap(sealed).putLong(counter);
-            begin(Cipher.ENCRYPT_MODE, counter++, kind, sequence);
-            cipher.doFinal(plain, 0, length, sealed, Long.BYTES);
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException(e);
-        }
+        seal(kind, sequence, ByteBuffer.wrap(plain, 0, length), ByteBuffer.wrap(sealed));
+    }
+
+    /** Encrypts the remaining bytes of {@code plain}, in place if they start 8 bytes into {@code sealed}. */
+    public void seal(byte kind, long sequence, ByteBuffer plain, ByteBuffer sealed) {
+        sealed.putLong(counter);
+        cipher.encrypt(parameters(counter++, kind, sequence), plain, sealed);
     }
 
     /** Decrypts a payload. Returns false if it is not authentic for this kind and sequence number. */
     public boolean open(byte kind, long sequence, byte[] sealed, int length, byte[] plain) {
-        if (length < EXTRA_BYTES) {
-            return false;
-        }
-        try {
-            begin(Cipher.DECRYPT_MODE, ByteBuffer.wrap(sealed).getLong(), kind, sequence);
-            cipher.doFinal(sealed, Long.BYTES, length - Long.BYTES, plain, 0);
-            return true;
-        } catch (GeneralSecurityException e) {
-            return false;
-        }
+        return length >= EXTRA_BYTES
+                && open(kind, sequence, ByteBuffer.wrap(sealed, 0, length), ByteBuffer.wrap(plain));
     }
 
-    private void begin(int mode, long number, byte kind, long sequence) throws GeneralSecurityException {
+    /** Decrypts the remaining bytes of {@code sealed}. Returns false if they are not authentic or do not fit. */
+    public boolean open(byte kind, long sequence, ByteBuffer sealed, ByteBuffer plain) {
+        int length = sealed.remaining() - EXTRA_BYTES;
+        return length >= 0
+                && length <= plain.remaining()
+                && cipher.decrypt(parameters(sealed.getLong(), kind, sequence), sealed, plain);
+    }
+
+    private void selectKey(long number) {
+        keyNumber = number;
+        key = hmac(secret, ByteBuffer.allocate(Long.BYTES).putLong(number).array());
+    }
+
+    private AesGcm.Parameters parameters(long number, byte kind, long sequence) {
         if (number >>> KEY_SHIFT != keyNumber) {
-            keyNumber = number >>> KEY_SHIFT;
-            key = new SecretKeySpec(
-                    hmac(
-                            secret,
-                            ByteBuffer.allocate(Long.BYTES).putLong(keyNumber).array()),
-                    "AES");
+            selectKey(number >>> KEY_SHIFT);
         }
-        cipher.init(
-                mode,
+        return new AesGcm.Parameters(
                 key,
-                new GCMParameterSpec(
-                        TAG_BITS,
-                        ByteBuffer.allocate(NONCE_BYTES).putLong(number).array()));
-        cipher.updateAAD(
+                ByteBuffer.allocate(AesGcm.NONCE_BYTES).putLong(number).array(),
                 ByteBuffer.allocate(1 + Long.BYTES).put(kind).putLong(sequence).array());
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.security;
 
+import dev.stardust.cluster.security.cipher.GcmProvider;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -25,7 +26,7 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
 /**
- * Builds the TLS contexts that decide which certificates a connection trusts. It depends only on the JDK, because the
+ * Builds the TLS contexts that decide which certificates a connection trusts. It loads no library, because the
  * CLI uses it too.
  */
 public final class Trust {
@@ -55,6 +56,7 @@ public final class Trust {
 
     /** @param own null to present no certificate */
     static SSLContext context(KeyManager own, X509TrustManager trust) {
+        GcmProvider.install();
         try {
             SSLContext context = SSLContext.getInstance("TLS");
             context.init(own == null ? new KeyManager[0] : new KeyManager[] {own}, new TrustManager[] {trust}, null);

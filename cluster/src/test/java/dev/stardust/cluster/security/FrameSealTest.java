@@ -4,8 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.security.cipher.AesGcm;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
 class FrameSealTest {
@@ -28,6 +30,17 @@ class FrameSealTest {
         assertArrayEquals(PLAIN, opened);
         assertFalse(new String(first, StandardCharsets.ISO_8859_1).contains("guest"));
         assertFalse(Arrays.equals(first, Long.BYTES, first.length, sealed(sender), Long.BYTES, first.length));
+    }
+
+    @Test
+    void theLibraryWritesTheFramesThatTheJdkWrote() {
+        assertTrue(AesGcm.loadLibrary(), "libgcrypt.so.20 is missing");
+        FrameSeal sender = new FrameSeal(SECRET);
+        sealed(sender);
+        assertArrayEquals(
+                HexFormat.of()
+                        .parseHex("0000000000000001bdbfe5092afed3ca4c10e3334e7f97705e39c80f102eaba39f3a69889b865dc999"),
+                sealed(sender));
     }
 
     @Test

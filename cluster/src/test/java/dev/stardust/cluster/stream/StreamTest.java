@@ -81,6 +81,29 @@ class StreamTest {
     }
 
     @Test
+    void encryptedFramesOfEverySizeArriveEvenIfTheHandlerDefersThem() {
+        try (StreamReceiver receiver = b.sealing(true).openReceiver();
+                StreamSender sender = a.openSender(receiver.session())) {
+            for (int length : new int[] {0, 8, 9, 70_001, sender.maxPayloadBytes(), 1}) {
+                byte[] sent = new byte[length];
+                new Random(length).nextBytes(sent);
+                sender.send(new UnsafeBuffer(sent), 0, length, WAIT_MS);
+                int[] deliveries = {0};
+                FrameHandler defersOnce = (buffer, offset, bytes) -> {
+                    assertEquals(new UnsafeBuffer(sent), new UnsafeBuffer(buffer, offset, bytes));
+                    return ++deliveries[0] == 2;
+                };
+                while (deliveries[0] < 2) {
+                    receiver.poll(defersOnce, 64);
+                    assertEquals(0, receiver.refused());
+                }
+            }
+        } finally {
+            b.sealing(false);
+        }
+    }
+
+    @Test
     void datagramsHaveTheConfiguredSize() {
         try (AeronDriver small = AeronDriver.start(folder.resolve("run-small/aeron"), 1440);
                 Aeron client = Aeron.connect(

@@ -252,6 +252,9 @@ final class VmRuntime {
             LOG.warn(
                     "workers are not confined (sandboxed) on this system, and guests have no network: see docs/guides/platforms.md");
         }
+        if (member.speaksTls() && HostSystem.IS_LINUX && !DataKey.hasNativeCiphers()) {
+            LOG.warn("cannot use libgcrypt.so.20, so transfers with TLS are slow: install libgcrypt");
+        }
         return WorkerSettings.of(
                         DataLayout.workers(settings.data()),
                         hostId,
@@ -266,7 +269,7 @@ final class VmRuntime {
     }
 
     private boolean needsJavaAes() {
-        return member.speaksTls() || (DataLayout.isEncrypted(settings.data()) && !DataKey.hasNativeCiphers());
+        return (member.speaksTls() || DataLayout.isEncrypted(settings.data())) && !DataKey.hasNativeCiphers();
     }
 
     Behavior<HostActor.Command> hostBehavior() {

@@ -1,17 +1,14 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.cluster.security.cipher.AesGcm;
 import dev.stardust.vm.bundle.BundleFormat.Header;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
 import java.util.HexFormat;
-import javax.crypto.AEADBadTagException;
-import javax.crypto.Cipher;
 import javax.crypto.SecretKeyFactory;
-import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.PBEKeySpec;
-import javax.crypto.spec.SecretKeySpec;
 
 /**
  * The AES-256-GCM key of one encrypted bundle. It is derived from a password and the bundle's random salt, so it is
@@ -19,7 +16,7 @@ import javax.crypto.spec.SecretKeySpec;
  */
 public final class BundleKey {
     /** The size of the authentication tag that encryption adds to each part. */
-    static final int TAG_BYTES = 16;
+    static final int TAG_BYTES = AesGcm.TAG_BYTES;
 
     /** The part number of the contents section. Chunks are numbered from 0. */
     static final long CONTENTS = -1;
@@ -31,12 +28,11 @@ public final class BundleKey {
     private static final int MOST_ROUNDS = 10_000_000;
 
     private static final int KEY_BYTES = 32;
-    private static final int NONCE_BYTES = 12;
 
-    private final SecretKeySpec key;
+    private final byte[] key;
 
     private BundleKey(byte[] key) {
-        this.key = new SecretKeySpec(key, "AES");
+        this.key = key;
     }
 
     /** Returns the header for a new encrypted bundle. */
@@ -74,37 +70,26 @@ public final class BundleKey {
 
     /** Returns the key in hex, so that another process can open the bundle without the password. */
     public String hex() {
-        return HexFormat.of().formatHex(key.getEncoded());
+        return HexFormat.of().formatHex(key);
     }
 
     byte[] seal(long number, ByteBuffer plain) {
         byte[] sealed = new byte[plain.remaining() + TAG_BYTES];
-        try {
-            cipher(Cipher.ENCRYPT_MODE, number).doFinal(plain, ByteBuffer.wrap(sealed));
-            return sealed;
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException(e);
-        }
+        new AesGcm().encrypt(parameters(number), plain, ByteBuffer.wrap(sealed));
+        return sealed;
     }
 
     /** Decrypts a part. Returns null if the key or the part number is wrong, or the data was modified. */
-    synchronized byte[] open(long number, byte[] sealed) {
-        try {
-            return cipher(Cipher.DECRYPT_MODE, number).doFinal(sealed);
-        } catch (AEADBadTagException e) {
-            return null;
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException(e);
-        }
+    byte[] open(long number, byte[] sealed) {
+        byte[] plain = new byte[Math.max(0, sealed.length - TAG_BYTES)];
+        return new AesGcm().decrypt(parameters(number), ByteBuffer.wrap(sealed), ByteBuffer.wrap(plain)) ? plain : null;
     }
 
-    private Cipher cipher(int mode, long number) throws GeneralSecurityException {
-        byte[] nonce = ByteBuffer.allocate(NONCE_BYTES)
+    private AesGcm.Parameters parameters(long number) {
+        byte[] nonce = ByteBuffer.allocate(AesGcm.NONCE_BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN)
                 .putLong(number)
                 .array();
-        Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding");
-        cipher.init(mode, key, new GCMParameterSpec(8 * TAG_BYTES, nonce));
-        return cipher;
+        return new AesGcm.Parameters(key, nonce);
     }
 }

@@ -79,8 +79,8 @@ public record WorkerSettings(
             .toList();
 
     /**
-     * JVM options for workers that encrypt pages. Only the C2 compiler uses AES instructions; the thresholds limit it
-     * to the hottest code.
+     * JVM options for workers that encrypt without libgcrypt. Only the C2 compiler uses AES instructions; the
+     * thresholds limit it to the hottest code.
      */
     public static final List<String> SEALING_JAVA_OPTIONS = List.of(
             "-XX:TieredStopAtLevel=4",

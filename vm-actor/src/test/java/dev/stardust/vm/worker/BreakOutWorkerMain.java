@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.security.cipher.AesGcm;
 import dev.stardust.hypervisor.libc.Libc;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -29,6 +30,8 @@ final class BreakOutWorkerMain {
                         (arguments, vm, events) -> done(new PersistentBlock(1L << 32, 2 << 20, "")
                                 .create()
                                 .file()),
+                        "loadCiphers",
+                        (arguments, vm, events) -> done(AesGcm.loadLibrary()),
                         "collectGarbage",
                         (arguments, vm, events) -> done(collectGarbage()),
                         "crash",

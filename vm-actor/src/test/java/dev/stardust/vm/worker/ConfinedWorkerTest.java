@@ -141,6 +141,7 @@ class ConfinedWorkerTest {
         assertEquals(expected, attemptAll(machine));
         assertTrue(other.isAlive());
         assertEquals("text", Files.readString(data.resolve("segments/1")));
+        assertTrue(ask(machine, "loadCiphers", Map.of()).asBoolean(), "libgcrypt must work inside the sandbox");
     }
 
     @Test

@@ -1,6 +1,7 @@
 package dev.stardust.cluster.security.keys;
 
 import dev.stardust.cluster.registry.StateCipher;
+import dev.stardust.cluster.security.cipher.AesGcm;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -78,31 +79,27 @@ final class ClusterKey {
     byte[] encryptState(byte[] plain) {
         byte[] head = random(STATE_HEAD_BYTES);
         head[0] = StateCipher.VERSION;
-        byte[] message = Arrays.copyOf(head, STATE_HEAD_BYTES + plain.length + TAG_BITS / Byte.SIZE);
-        try {
-            stateCipher(Cipher.ENCRYPT_MODE, head).doFinal(plain, 0, plain.length, message, STATE_HEAD_BYTES);
-            return message;
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException(e);
-        }
+        byte[] message = Arrays.copyOf(head, STATE_HEAD_BYTES + plain.length + AesGcm.TAG_BYTES);
+        ByteBuffer body = ByteBuffer.wrap(message).position(STATE_HEAD_BYTES);
+        new AesGcm().encrypt(stateParameters(head), ByteBuffer.wrap(plain), body);
+        return message;
     }
 
     byte[] decryptState(byte[] message) throws IOException {
-        if (message.length < STATE_HEAD_BYTES + TAG_BITS / Byte.SIZE) {
+        if (message.length < STATE_HEAD_BYTES + AesGcm.TAG_BYTES) {
             throw new IOException("the encrypted cluster state is truncated");
         }
-        try {
-            return stateCipher(Cipher.DECRYPT_MODE, message)
-                    .doFinal(message, STATE_HEAD_BYTES, message.length - STATE_HEAD_BYTES);
-        } catch (GeneralSecurityException e) {
-            throw new IOException(
-                    "cannot decrypt the cluster state: it is damaged, or needs another key than " + id, e);
+        ByteBuffer body = ByteBuffer.wrap(message).position(STATE_HEAD_BYTES);
+        byte[] plain = new byte[body.remaining() - AesGcm.TAG_BYTES];
+        if (!new AesGcm().decrypt(stateParameters(message), body, ByteBuffer.wrap(plain))) {
+            throw new IOException("cannot decrypt the cluster state: it is damaged, or needs another key than " + id);
         }
+        return plain;
     }
 
-    private Cipher stateCipher(int mode, byte[] head) throws GeneralSecurityException {
-        return new ClusterKey(derive("state " + HexFormat.of().formatHex(head, 0, STATE_HEAD_BYTES)))
-                .cipher(mode, new byte[NONCE_BYTES], "");
+    private AesGcm.Parameters stateParameters(byte[] head) {
+        return new AesGcm.Parameters(
+                derive("state " + HexFormat.of().formatHex(head, 0, STATE_HEAD_BYTES)), new byte[NONCE_BYTES]);
     }
 
     /** Parses the result of {@link #encoded}. Empty if it is damaged. */

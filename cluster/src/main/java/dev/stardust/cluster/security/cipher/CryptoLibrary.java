@@ -1,4 +1,4 @@
-package dev.stardust.chunk.crypto;
+package dev.stardust.cluster.security.cipher;
 
 import jnr.ffi.annotations.IgnoreError;
 
@@ -18,6 +18,8 @@ public interface CryptoLibrary {
     int gcry_cipher_setkey(long handle, long key, long length);
 
     int gcry_cipher_setiv(long handle, long iv, long length);
+
+    int gcry_cipher_authenticate(long handle, long data, long length);
 
     int gcry_cipher_encrypt(long handle, long out, long outLength, long in, long inLength);
 
