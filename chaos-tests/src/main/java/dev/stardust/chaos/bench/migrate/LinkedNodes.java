@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.MigrationCache;
+import dev.stardust.chaos.bench.ClusterTls;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.bench.QemuPause;
 import dev.stardust.chaos.bench.migrate.Move.Phase;
@@ -12,6 +13,8 @@ import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.net.ShapedLink;
+import dev.stardust.cluster.security.Trust;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Vms.Migration;
@@ -37,14 +40,20 @@ final class LinkedNodes {
 
     private final ShapedLink link;
     private final LocalCluster cluster;
+    private final ApiClient client;
 
     /** Starts the nodes and imports Debian's kernel. */
-    LinkedNodes(LinkedHosts hosts) throws IOException {
+    LinkedNodes(LinkedHosts hosts, boolean tls) throws IOException {
         link = hosts.link();
         cluster = hosts.teardown().add(new LocalCluster(hosts.directory(), List.of()));
         add(FIRST, link.first());
         add(SECOND, link.second());
         cluster.form(START_TIMEOUT_MS);
+        Member first = cluster.member(FIRST);
+        client = new ApiClient(
+                first.address() + ":" + first.portBase(),
+                Files.readString(cluster.tokenFile()).strip(),
+                tls ? Trust.of(ClusterTls.enable(cluster, first)) : null);
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
         run("kernel import --name debian --modules " + linux.copyUsedModules(hosts.directory()) + " "
                 + linux.bzImage());
@@ -60,7 +69,7 @@ final class LinkedNodes {
     }
 
     JsonNode get(String path) {
-        return cluster.client(cluster.member(FIRST)).get(path);
+        return client.get(path);
     }
 
     /** Measures a command that moves a volume or a stopped VM. */

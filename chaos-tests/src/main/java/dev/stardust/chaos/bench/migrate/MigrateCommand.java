@@ -93,6 +93,12 @@ public final class MigrateCommand implements Callable<Integer> {
             description = "Choose what to compare Stardust with: qemu or none (default: qemu).")
     private String peers = "qemu";
 
+    @Option(
+            names = "--tls",
+            description = "Run Stardust's cluster with TLS, and omit the part loopback. QEMU stays unencrypted"
+                    + " (default: no TLS).")
+    private boolean tls;
+
     @Option(names = "--only-peers", description = "Measure only QEMU, and write no report file.", hidden = true)
     private boolean onlyPeers;
 
@@ -129,6 +135,7 @@ public final class MigrateCommand implements Callable<Integer> {
                 + (withQemu()
                         ? " " + Microvm.version() + ", with TCP congestion control " + congestionControl() + "."
                         : ""));
+        report.add(tls ? "Stardust uses TLS" + (withQemu() ? ", and QEMU does not." : ".") : "No connection uses TLS.");
         // Each part runs even if an earlier one has failed.
         List<Boolean> succeeded = List.of(measureRealGuest(report), measureNoise(report), measureTestGuest(report));
         if (!onlyPeers) {
@@ -156,7 +163,8 @@ public final class MigrateCommand implements Callable<Integer> {
                 || new RealGuestPart(
                                 GuestImage.prepare(textMib),
                                 selected,
-                                Objects.requireNonNullElse(downtimeMs, QEMU_DEFAULT_DOWNTIME_MS))
+                                Objects.requireNonNullElse(downtimeMs, QEMU_DEFAULT_DOWNTIME_MS),
+                                tls)
                         .measure(Objects.requireNonNullElse(rounds, 1), !onlyPeers, withQemu(), report);
     }
 
@@ -175,9 +183,9 @@ public final class MigrateCommand implements Callable<Integer> {
             System.out.println("Starting two nodes for the part '" + name + "'");
             try {
                 switch (part) {
-                    case VOLUME -> NoiseParts.returningVolume(volumeMib, table);
-                    case DEDUP -> NoiseParts.deduplicatedDisk(volumeMib / VOLUME_TO_DISK, table);
-                    default -> NoiseParts.postCopy(table);
+                    case VOLUME -> NoiseParts.returningVolume(volumeMib, tls, table);
+                    case DEDUP -> NoiseParts.deduplicatedDisk(volumeMib / VOLUME_TO_DISK, tls, table);
+                    default -> NoiseParts.postCopy(tls, table);
                 }
             } catch (IOException | RuntimeException e) {
                 report.add("The part '" + name + "' FAILED: " + e.getMessage());
@@ -189,7 +197,7 @@ public final class MigrateCommand implements Callable<Integer> {
     }
 
     private boolean measureTestGuest(Report report) throws IOException {
-        if (!selected().contains(Part.LOOPBACK)) {
+        if (tls || !selected().contains(Part.LOOPBACK)) {
             return true;
         }
         report.add("### The test guest on an unlimited link");
@@ -217,6 +225,10 @@ public final class MigrateCommand implements Callable<Integer> {
     private void requirePrerequisites() throws IOException {
         if (!withQemu() && !peers.equals("none")) {
             throw new ParameterException(spec.commandLine(), "--peers must be qemu or none, not '" + peers + "'");
+        }
+        if (tls && parts != null && parts.contains(Part.LOOPBACK)) {
+            throw new ParameterException(
+                    spec.commandLine(), "the part loopback cannot use TLS: remove it from --parts, or omit --tls");
         }
         requireAtLeast("--rounds", Objects.requireNonNullElse(rounds, 1), 1);
         requireAtLeast("--text-mib", textMib, 1);

@@ -38,10 +38,10 @@ final class NoiseParts {
     private final Path program;
     private final ReportTable table;
 
-    private NoiseParts(LinkedHosts hosts, ReportTable table) throws IOException {
+    private NoiseParts(LinkedHosts hosts, boolean tls, ReportTable table) throws IOException {
         this.hosts = hosts;
         this.table = table;
-        nodes = new LinkedNodes(hosts);
+        nodes = new LinkedNodes(hosts, tls);
         program = hosts.directory().resolve("noise");
         BenchPrograms.program("noise", hosts.directory(), "-static");
         Path archive = ContainerArchive.withHostFiles(hosts.directory().resolve(IMAGE + ".tar"), List.of(program));
@@ -54,9 +54,9 @@ final class NoiseParts {
     }
 
     /** Moves a volume away and back, and measures the return. */
-    static void returningVolume(int mib, ReportTable table) throws IOException {
+    static void returningVolume(int mib, boolean tls, ReportTable table) throws IOException {
         try (LinkedHosts hosts = LinkedHosts.create(Shape.GIGABIT)) {
-            NoiseParts part = new NoiseParts(hosts, table);
+            NoiseParts part = new NoiseParts(hosts, tls, table);
             String run = "run --rm --host " + LinkedNodes.FIRST + " -v data:/data " + IMAGE + " " + part.program;
             part.nodes.run("volume create data --size " + (mib + mib / 8 + 256) + "MiB --host " + LinkedNodes.FIRST);
             part.nodes.run(run + " write /data/file " + mib);
@@ -69,9 +69,9 @@ final class NoiseParts {
     }
 
     /** Writes the same file in a VM on each host, and moves one VM after both are stopped and deduplicated. */
-    static void deduplicatedDisk(int mib, ReportTable table) throws IOException {
+    static void deduplicatedDisk(int mib, boolean tls, ReportTable table) throws IOException {
         try (LinkedHosts hosts = LinkedHosts.create(Shape.GIGABIT)) {
-            NoiseParts part = new NoiseParts(hosts, table);
+            NoiseParts part = new NoiseParts(hosts, tls, table);
             LinkedNodes nodes = part.nodes;
             // These only shorten the wait before the move.
             nodes.run("cluster set dedup-after 5");
@@ -101,9 +101,9 @@ final class NoiseParts {
     }
 
     /** Migrates a guest that rewrites its memory faster than the link can carry it. */
-    static void postCopy(ReportTable table) throws IOException {
+    static void postCopy(boolean tls, ReportTable table) throws IOException {
         try (LinkedHosts hosts = LinkedHosts.create(POST_COPY_LINK)) {
-            NoiseParts part = new NoiseParts(hosts, table);
+            NoiseParts part = new NoiseParts(hosts, tls, table);
             String vm = "writer";
             part.nodes.run(
                     "run -d --name " + vm + " --memory " + WRITER_MEMORY_MIB + "MiB " + IMAGE + " " + part.program

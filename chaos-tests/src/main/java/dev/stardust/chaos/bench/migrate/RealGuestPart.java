@@ -29,16 +29,18 @@ final class RealGuestPart {
     private final GuestImage image;
     private final Set<Row> rows;
     private final int downtimeMs;
+    private final boolean tls;
     private final RealGuestResults results = new RealGuestResults();
     private final List<String> remarks = new ArrayList<>();
     private final LongSummaryStatistics usedMemoryMib = new LongSummaryStatistics();
     private boolean stardustFailed;
 
     /** @param downtimeMs QEMU's downtime limit */
-    RealGuestPart(GuestImage image, Set<Row> rows, int downtimeMs) {
+    RealGuestPart(GuestImage image, Set<Row> rows, int downtimeMs, boolean tls) {
         this.image = image;
         this.rows = rows;
         this.downtimeMs = downtimeMs;
+        this.tls = tls;
     }
 
     /** Returns whether all of Stardust's moves succeeded. A failure of QEMU is only reported. */
@@ -84,7 +86,7 @@ final class RealGuestPart {
         Row current = group.get(0);
         System.out.println("Starting two nodes and a guest for the row '" + current.label + "'");
         try (LinkedHosts hosts = LinkedHosts.create(shape(group))) {
-            LinkedNodes nodes = new LinkedNodes(hosts);
+            LinkedNodes nodes = new LinkedNodes(hosts, tls);
             nodes.run("image import --boot --name " + IMAGE + " " + image.disk());
             String create = "run -d --host " + LinkedNodes.FIRST + " " + PORTS + " --name ";
             // By default the disk would grow, and differ from QEMU's.

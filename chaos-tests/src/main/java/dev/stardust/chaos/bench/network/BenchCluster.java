@@ -2,6 +2,7 @@ package dev.stardust.chaos.bench.network;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.bench.ClusterTls;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.lab.SharedLibraries;
 import dev.stardust.chaos.linux.ContainerArchive;
@@ -10,14 +11,11 @@ import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.ops.build.CloudKernel;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.launch.Installation;
-import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.local.NetworkRemoval;
 import dev.stardust.vm.overlay.Routers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -54,32 +52,9 @@ record BenchCluster(Tunnel tunnel, LocalCluster nodes, List<Namespace> hosts) {
             cluster.run("node label " + node.name() + " host=" + node.name());
         }
         if (tunnel == Tunnel.WIREGUARD) {
-            cluster.secure();
+            ClusterTls.enable(nodes, cluster.node(CLIENT_HOST));
         }
         return cluster;
-    }
-
-    /** During the switch, a node accepts plain HTTP only from its own host. */
-    private void secure() throws IOException {
-        Member node = node(CLIENT_HOST);
-        External.run(
-                TIMEOUT_S,
-                hosts.get(CLIENT_HOST)
-                        .wrap(List.of(
-                                "env",
-                                "STARDUST_RESIDENT=off",
-                                "STARDUST_NODE=" + node.address() + ":" + node.portBase(),
-                                "STARDUST_TOKEN_FILE=" + nodes.tokenFile(),
-                                Installation.home()
-                                        .resolve("stardust")
-                                        .toAbsolutePath()
-                                        .toString(),
-                                "cluster",
-                                "secure")));
-        Files.copy(
-                node.data().resolve(TokenFile.AUTHORITY),
-                nodes.tokenFile().resolveSibling(TokenFile.AUTHORITY),
-                StandardCopyOption.REPLACE_EXISTING);
     }
 
     Member node(int host) {
