@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -75,18 +76,27 @@ public record DebianImage(String suite, List<String> packages, long sizeBytes) {
         return BuildCache.file(name(), (file, work) -> {
             requireTools();
             Path tar = work.resolve("root.tar");
-            Tool.run("mmdebstrap", "to build a Debian root file system", bootstrap(tar));
+            // mmdebstrap runs apt as another user, who may be unable to enter the cache or the user's TMPDIR.
+            Path keys = Files.createTempFile(Path.of("/tmp"), "stardust-keys-", ".gpg");
+            try {
+                Files.write(keys, DebianArchive.keys());
+                Files.setPosixFilePermissions(keys, PosixFilePermissions.fromString("rw-r--r--"));
+                Tool.run("mmdebstrap", "to build a Debian root file system", bootstrap(tar, keys));
+            } finally {
+                Files.delete(keys);
+            }
             Files.createFile(file);
             ArchiveImage.make(tar, file, work, new Ext4.Shape(sizeBytes, uuid()));
         });
     }
 
-    private List<String> bootstrap(Path tar) throws IOException {
+    private List<String> bootstrap(Path tar, Path keys) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 "env",
                 "SOURCE_DATE_EPOCH=" + EPOCH_S,
                 "mmdebstrap",
                 "--quiet",
+                "--keyring=" + keys,
                 "--variant=minbase",
                 "--mode=" + (ProcessUser.isRoot() ? "root" : "unshare"),
                 "--dpkgopt=path-exclude=/usr/share/doc/*",
@@ -98,6 +108,7 @@ public record DebianImage(String suite, List<String> packages, long sizeBytes) {
             command.add("--include=" + String.join(",", packages));
         }
         command.addAll(List.of(suite, tar.toString()));
+        DebianArchive.configuredSources(suite).forEach(source -> command.add("deb " + source));
         return command;
     }
 }
