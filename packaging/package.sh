@@ -23,8 +23,7 @@ run_package() { # [deb|tar]
     echo "stardust: cannot build a Debian package without dpkg-deb. For the archive only, run './stardust package tar'." >&2
     exit 6
   fi
-  preflight_tools package
-  build
+  build_for_package
   write_packages "$root/target/packages" "${formats[@]}"
 }
 
@@ -32,10 +31,23 @@ run_install() { # options of packaging/install
   # shellcheck source=/dev/null
   source "$root/packaging/install-options.sh"
   parse_install_options "$@"
-  preflight_tools package
-  build
+  build_for_package
   assemble
   "$tree/install" "$@"
+}
+
+# A checkout works without class lists, so an earlier build may have succeeded without them.
+build_for_package() {
+  preflight_tools package
+  build
+  [ -z "$(missing_class_list)" ] || repeat_training_run
+}
+
+missing_class_list() {
+  local kind
+  for kind in cli node worker; do
+    [ -s "$class_lists/$kind.classes" ] || { echo "$kind" && return; }
+  done
 }
 
 write_packages() { # directory, formats...
@@ -74,13 +86,11 @@ assemble() {
 # The checkout's own archives match only the JDK that created them.
 add_class_archives() {
   local java=$tree/runtime/bin/java kind jars dumps=() dump
-  for kind in cli node worker; do
-    if [ ! -s "$class_lists/$kind.classes" ]; then
-      echo "stardust: cannot package: the build recorded no $kind classes. Fix the error in $program/rehearsal.log," \
-        "delete $program/stardust-build, and try again." >&2
-      exit 6
-    fi
-  done
+  kind=$(missing_class_list)
+  if [ -n "$kind" ]; then
+    echo "stardust: cannot package: the build recorded no $kind classes. Fix the error in $program/rehearsal.log, and try again." >&2
+    exit 6
+  fi
   echo "stardust: creating the Java class archives" >&2
   mkdir "$tree/archives"
   reset_jar_times "$tree"

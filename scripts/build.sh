@@ -9,6 +9,7 @@ source "$root/scripts/jvm.sh"
 
 readonly LIB="$root/ops/target/lib"
 readonly STAMP="$root/ops/target/stardust-build"
+readonly WITHOUT_QEMU="$root/ops/target/archives/without-qemu"
 
 # Compares the times of files, not of directories: an editor's swap file must not cause a build.
 newer_sources() { # stamp, path patterns...
@@ -33,9 +34,11 @@ build() { # [command...]
   local sources beside status=0
   mapfile -t sources < <(main_sources)
   if built && [ -z "$(newer_sources "$STAMP" "${sources[@]}")" ]; then
+    complete_class_archives
     "$@"
     return
   fi
+  preflight_owner "$program"
   preflight_build
   echo "stardust: building (the first build downloads libraries from Maven Central and npm)"
   local start=$SECONDS
@@ -58,6 +61,7 @@ build() { # [command...]
 
 # The demo's checks, the soaks and the benchmarks live in chaos-tests.
 build_tests() {
+  preflight_owner "$program"
   (cd "$root" && mvn -B -q -T 2 -DskipTests -pl chaos-tests -am package)
 }
 
@@ -72,6 +76,7 @@ dump_class_archives() {
   local archives="$root/ops/target/archives" log="$root/ops/target/rehearsal.log"
   rm -rf "$archives"
   mkdir -p "$archives"
+  has_qemu || touch "$WITHOUT_QEMU"
   local class_path
   class_path=$(cat "$root/ops/target/classpath")
   # The CLI's archive is a static one: picocli's classes are of a version that JDK 17 leaves out of dynamic ones, and out of
@@ -81,6 +86,19 @@ dump_class_archives() {
     sed -i '/^@lambda-proxy.*picocli/d' "$archives/cli.classes" &&
     dump_static_archive "$archives/cli.classes" "$class_path" "$archives/cli.jsa"; } >"$log" 2>&1 ||
     echo "stardust: cannot create the Java class archives, so commands and nodes will start more slowly; see $log" >&2
+}
+
+has_qemu() { command -v qemu-system-x86_64 >/dev/null; }
+
+# A training run without a hypervisor starts no worker. Repeats such a run once, after QEMU was installed.
+complete_class_archives() {
+  if [ -w "$WITHOUT_QEMU" ] && [ ! -s "$program/archives/worker.classes" ] && has_qemu; then repeat_training_run; fi
+}
+
+repeat_training_run() {
+  preflight_owner "$program"
+  echo "stardust: recording the Java classes that the last build could not record" >&2
+  dump_class_archives
 }
 
 # Scripts parse the output of these JVMs, so JVM warnings must not go to standard output, which is their default.

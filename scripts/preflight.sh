@@ -70,6 +70,13 @@ preflight_build() {
   [ -z "$preflight_failed" ] || exit "$EXIT_REFUSED"
 }
 
+# After 'sudo ./stardust up', the build's files belong to root.
+preflight_owner() { # directory of the build's output
+  [ -e "$1" ] && [ ! -w "$1" ] || return 0
+  problem "cannot write to $1, which user $(stat -c %U "$1") has built" "sudo chown -R $(id -un) $(printf %q "$root")"
+  exit "$EXIT_REFUSED"
+}
+
 preflight_memory() {
   local need_mib=${STARDUST_NEED_MEMORY_MIB:-4000} have_kib
   have_kib=$(awk '/^MemAvailable:/{print $2}' /proc/meminfo)
@@ -114,147 +121,138 @@ jdk_package() {
   fi
 }
 
-# Prints the Debian packages that are needed for a purpose and not installed yet.
-missing_packages() { # purpose
-  local wanted=()
-  command -v javac >/dev/null || wanted+=("$(jdk_package)")
-  command -v mvn >/dev/null || wanted+=(maven)
-  command -v npm >/dev/null || wanted+=(npm) # For the dashboard.
-  command -v gcc >/dev/null || wanted+=(gcc)
-  [ -e /usr/include/linux/kvm.h ] && [ -e /usr/include/stdio.h ] || wanted+=(libc6-dev linux-libc-dev)
-  command -v ld >/dev/null || wanted+=(binutils)
-  command -v setsid >/dev/null || wanted+=(util-linux)
+# Prints the packages unless the program or file exists.
+want() { # program or absolute path, packages... (default: the program's name)
   case "$1" in
-    node | demo | test | soak | bench)
-      # For images and kernels; without root, mmdebstrap needs uidmap to create namespaces.
-      command -v mmdebstrap >/dev/null || wanted+=(mmdebstrap)
-      command -v mkfs.ext4 >/dev/null || [ -x /usr/sbin/mkfs.ext4 ] || wanted+=(e2fsprogs)
-      command -v busybox >/dev/null || wanted+=(busybox-static)
-      command -v depmod >/dev/null || [ -x /usr/sbin/depmod ] || [ -x /sbin/depmod ] || wanted+=(kmod)
-      command -v tar >/dev/null || wanted+=(tar)
-      if [ "$(id -u)" -ne 0 ]; then
-        command -v fakeroot >/dev/null || wanted+=(fakeroot)
-        command -v newuidmap >/dev/null || wanted+=(uidmap)
-      fi
-      # For Linux VMs where KVM cannot run them.
-      command -v qemu-system-x86_64 >/dev/null || wanted+=(qemu-system-x86)
-      command -v setpriv >/dev/null || wanted+=(util-linux)
-      ;;
+    /*) [ ! -e "$1" ] || return 0 ;;
+    *) if command -v "$1" >/dev/null || [ -x "/usr/sbin/$1" ] || [ -x "/sbin/$1" ]; then return 0; fi ;;
   esac
-  case "$1" in
-    node | test | soak)
-      # For host directories; on Debian 12 it comes with QEMU. Other users than root get an error when they first need it.
-      if [ ! -x /usr/lib/qemu/virtiofsd ] && [ ! -x /usr/libexec/virtiofsd ] && { [ "$1" != node ] || [ "$(id -u)" -eq 0 ]; }; then
-        if apt-cache show virtiofsd >/dev/null 2>&1; then wanted+=(virtiofsd); fi
-      fi
-      ;;
-  esac
-  case "$1" in
-    demo)
-      # For the bridge of its Linux VMs.
-      command -v ip >/dev/null || [ -x /usr/sbin/ip ] || wanted+=(iproute2)
-      command -v unshare >/dev/null || wanted+=(util-linux)
-      ;;
-  esac
-  # For cluster networks, which only a node with root can host.
-  case "$1:$(id -u)" in
-    node:0 | demo:0 | soak:* | bench:* | test:*)
-      command -v ip >/dev/null || [ -x /usr/sbin/ip ] || wanted+=(iproute2)
-      command -v nft >/dev/null || [ -x /usr/sbin/nft ] || wanted+=(nftables)
-      command -v dnsmasq >/dev/null || [ -x /usr/sbin/dnsmasq ] || wanted+=(dnsmasq-base)
-      command -v conntrack >/dev/null || [ -x /usr/sbin/conntrack ] || wanted+=(conntrack)
-      command -v sysctl >/dev/null || [ -x /usr/sbin/sysctl ] || wanted+=(procps)
-      # Never install wireguard-tools with its recommendations, which include a kernel.
-      command -v wg >/dev/null || wanted+=(wireguard-tools)
-      command -v wireguard-go >/dev/null || wanted+=(wireguard-go)
-      ;;
-  esac
-  case "$1" in
-    soak | bench | test)
-      command -v passt >/dev/null || wanted+=(passt)
-      command -v systemd-nspawn >/dev/null || wanted+=(systemd-container)
-      ;;
-  esac
-  case "$1" in
-    test)
-      command -v iptables >/dev/null || [ -x /usr/sbin/iptables ] || wanted+=(iptables)
-      command -v xorriso >/dev/null || wanted+=(xorriso)
-      [ -e /usr/lib/ISOLINUX/isolinux.bin ] || wanted+=(isolinux)
-      [ -e /usr/lib/syslinux/modules/bios/ldlinux.c32 ] || wanted+=(syslinux-common)
-      command -v grub-mkrescue >/dev/null || wanted+=(grub-common)
-      [ -d /usr/lib/grub/i386-pc ] || wanted+=(grub-pc-bin)
-      command -v mformat >/dev/null || wanted+=(mtools)
-      command -v nbdcopy >/dev/null || wanted+=(libnbd-bin)
-      [ -x /usr/sbin/mkfs.xfs ] || wanted+=(xfsprogs)
-      command -v fsck.erofs >/dev/null || wanted+=(erofs-utils)
-      command -v mkfs.btrfs >/dev/null || [ -x /usr/sbin/mkfs.btrfs ] || wanted+=(btrfs-progs)
-      command -v sfdisk >/dev/null || [ -x /usr/sbin/sfdisk ] || wanted+=(fdisk)
-      command -v docker-registry >/dev/null || wanted+=(docker-registry)
-      command -v buildah >/dev/null || wanted+=(buildah)
-      command -v sbsign >/dev/null || wanted+=(sbsigntool)
-      command -v openssl >/dev/null || wanted+=(openssl)
-      [ -e /usr/share/shim/debian-uefi-ca.der ] || wanted+=(shim-unsigned)
-      [ -x /usr/bin/node ] || wanted+=(nodejs)
-      [ -x /usr/bin/python3 ] || wanted+=(python3)
-      command -v skopeo >/dev/null || wanted+=(skopeo)
-      command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || wanted+=(nginx-light)
-      command -v tcpdump >/dev/null || wanted+=(tcpdump)
-      command -v ssh >/dev/null || wanted+=(openssh-client)
-      command -v rsync >/dev/null || wanted+=(rsync)
-      command -v git >/dev/null || wanted+=(git)
-      ;;
-  esac
-  case "$1" in
-    package)
-      # The build must run a guest to record the classes that a worker loads.
-      command -v qemu-system-x86_64 >/dev/null || wanted+=(qemu-system-x86)
-      ;;
-    soak-packages)
-      command -v systemd-nspawn >/dev/null || wanted+=(systemd-container)
-      command -v qemu-system-x86_64 >/dev/null || wanted+=(qemu-system-x86)
-      command -v lintian >/dev/null || wanted+=(lintian)
-      command -v git >/dev/null || wanted+=(git)
-      ;;
-  esac
-  case "$1" in
-    check | test)
-      command -v shellcheck >/dev/null || wanted+=(shellcheck)
-      ;;
-  esac
-  case "$1" in
-    bench | test)
-      command -v qemu-img >/dev/null || wanted+=(qemu-utils)
-      [ -x /usr/bin/memcached ] || wanted+=(memcached)
-      command -v chromedriver >/dev/null || wanted+=(chromium chromium-driver fonts-dejavu-core)
-      ;;
-  esac
-  case "$1" in
-    bench)
-      command -v fio >/dev/null || wanted+=(fio)
-      command -v iperf3 >/dev/null || wanted+=(iperf3)
-      command -v borg >/dev/null || wanted+=(borgbackup)
-      command -v restic >/dev/null || wanted+=(restic)
-      command -v casync >/dev/null || wanted+=(casync)
-      command -v skopeo >/dev/null || wanted+=(skopeo)
-      command -v docker-registry >/dev/null || wanted+=(docker-registry)
-      command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || wanted+=(nginx-light)
-      command -v mksquashfs >/dev/null || wanted+=(squashfs-tools)
-      command -v zstd >/dev/null || wanted+=(zstd)
-      command -v ssh >/dev/null || wanted+=(openssh-client)
-      ;;
-  esac
-  case "$1" in
-    bench | test)
-      # For the lab machine and its guests; its kernel is only unpacked, not installed.
-      [ -e /usr/share/seabios/bios-256k.bin ] || wanted+=(seabios)
-      ;;
-  esac
-  [ "${#wanted[@]}" -eq 0 ] || printf '%s\n' "${wanted[@]}" | sort -u
+  [ $# -eq 1 ] || shift
+  printf '%s\n' "$@"
 }
 
-preflight_tools() { # purpose
+# Prints the missing Debian packages. A need is a command of the launcher, or a constant of Need.java in lower case.
+packages_for() { # needs...
+  local need
+  for need; do
+    case "$need" in
+      build)
+        command -v javac >/dev/null || jdk_package
+        want mvn maven
+        want npm # For the dashboard.
+        want gcc
+        want /usr/include/stdio.h libc6-dev
+        want /usr/include/linux/kvm.h linux-libc-dev
+        want ld binutils
+        want setsid util-linux
+        ;;
+      check) want shellcheck ;;
+      package) packages_for qemu ;; # The build must run a guest to record the classes that a worker loads.
+      node)
+        packages_for qemu images
+        # Only root can host cluster networks. Other users get an error when they first need virtiofsd.
+        [ "$(id -u)" -ne 0 ] || packages_for network wireguard virtiofsd
+        ;;
+      demo)
+        packages_for qemu images namespaces
+        [ "$(id -u)" -ne 0 ] || packages_for network wireguard
+        ;;
+      test)
+        packages_for check linux lab wireguard containers qemu_img memcached browser registry ssh git
+        want iptables
+        want xorriso
+        want /usr/lib/ISOLINUX/isolinux.bin isolinux
+        want /usr/lib/syslinux/modules/bios/ldlinux.c32 syslinux-common
+        want grub-mkrescue grub-common
+        want /usr/lib/grub/i386-pc grub-pc-bin
+        want mformat mtools
+        want nbdcopy libnbd-bin
+        want /usr/sbin/mkfs.xfs xfsprogs
+        want fsck.erofs erofs-utils
+        want mkfs.btrfs btrfs-progs
+        want sfdisk fdisk
+        want buildah
+        want sbsign sbsigntool
+        want openssl
+        want /usr/share/shim/debian-uefi-ca.der shim-unsigned
+        want /usr/bin/node nodejs
+        want /usr/bin/python3 python3
+        want tcpdump
+        want rsync
+        want gpg
+        want gpg-agent
+        ;;
+      qemu)
+        want qemu-system-x86_64 qemu-system-x86
+        want setpriv util-linux
+        ;;
+      images)
+        want mmdebstrap
+        want mkfs.ext4 e2fsprogs
+        want busybox busybox-static
+        want depmod kmod
+        want tar
+        if [ "$(id -u)" -ne 0 ]; then
+          want fakeroot
+          want newuidmap uidmap # mmdebstrap creates a user namespace.
+        fi
+        ;;
+      linux)
+        packages_for qemu images network
+        want passt
+        ;;
+      lab) # Its kernel is only unpacked, not installed.
+        packages_for qemu images network virtiofsd
+        want /usr/share/seabios/bios-256k.bin seabios
+        ;;
+      namespaces)
+        want ip iproute2
+        want unshare util-linux
+        ;;
+      network)
+        packages_for namespaces
+        want nft nftables
+        want dnsmasq dnsmasq-base
+        want conntrack
+        want sysctl procps
+        ;;
+      wireguard)
+        want wg wireguard-tools # Never install it with its recommendations, which include a kernel.
+        want wireguard-go
+        ;;
+      virtiofsd) # On Debian 12 it comes with QEMU.
+        if [ ! -x /usr/lib/qemu/virtiofsd ] && [ ! -x /usr/libexec/virtiofsd ] && apt-cache show virtiofsd >/dev/null 2>&1; then
+          echo virtiofsd
+        fi
+        ;;
+      registry)
+        want docker-registry
+        want skopeo
+        want nginx nginx-light
+        ;;
+      containers) want systemd-nspawn systemd-container ;;
+      browser) want chromedriver chromium chromium-driver fonts-dejavu-core ;;
+      qemu_img) want qemu-img qemu-utils ;;
+      memcached) want /usr/bin/memcached memcached ;;
+      ssh) want ssh openssh-client ;;
+      borg) want borg borgbackup ;;
+      mksquashfs) want mksquashfs squashfs-tools ;;
+      casync | fio | git | iperf3 | lintian | restic | zstd) want "$need" ;;
+      *)
+        echo "stardust: scripts/preflight.sh lists no packages for '$need'" >&2
+        exit 1
+        ;;
+    esac
+  done
+}
+
+missing_packages() { # needs...
+  packages_for build "$@" | sort -u
+}
+
+preflight_tools() { # needs...
   local packages
-  packages=$(missing_packages "$1" | tr '\n' ' ')
+  packages=$(missing_packages "$@" | tr '\n' ' ')
   packages=${packages% }
   [ -n "$packages" ] || return 0
   if ! command -v apt-get >/dev/null; then
@@ -262,14 +260,17 @@ preflight_tools() { # purpose
   elif [ "$(id -u)" -ne 0 ]; then
     problem "Debian packages are missing: $packages" "sudo apt-get update && sudo apt-get install -y --no-install-recommends $packages"
   else
+    # The choice of packages depends on apt's lists, which a new machine may lack. One broken source is not fatal.
+    apt-get update -qq >/tmp/stardust-apt.$$.log 2>&1 || true
+    packages=$(missing_packages "$@" | paste -sd' ')
     echo "stardust: installing $packages" >&2
     # The tests start their own image registry; Debian's service would otherwise start and listen on all addresses.
     if [[ $packages == *docker-registry* && -d /run/systemd/system ]]; then systemctl mask docker-registry >&2 || true; fi
     # memcached runs only in guests.
     if [[ $packages == *memcached* && -d /run/systemd/system ]]; then systemctl mask memcached >&2 || true; fi
     # shellcheck disable=SC2086
-    { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages; } \
-      >/tmp/stardust-apt.$$.log 2>&1 || {
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages \
+      >>/tmp/stardust-apt.$$.log 2>&1 || {
       # After dpkg's first error, the log only lists the packages that depend on the failed one.
       grep -m1 -B3 -A1 '^dpkg: error' /tmp/stardust-apt.$$.log >&2 || tail -5 /tmp/stardust-apt.$$.log >&2
       problem "apt-get could not install $packages" "see /tmp/stardust-apt.$$.log"
@@ -281,10 +282,11 @@ preflight_tools() { # purpose
 }
 
 # Memory and disk space are not checked: a small host can still be a useful node.
-preflight_node() {
+# Runs in a subshell, because its problems must not fail the checks of a build that follows.
+preflight_node() (
   preflight_kvm
   preflight_tools node
-}
+)
 
 preflight() { # purpose
   preflight_machine "$1"

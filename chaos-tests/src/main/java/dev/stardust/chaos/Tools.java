@@ -4,8 +4,13 @@ import dev.stardust.chaos.bench.Benches;
 import dev.stardust.chaos.fault.ChaosCommand;
 import dev.stardust.chaos.simulation.SimulateCommand;
 import dev.stardust.chaos.soak.Soaks;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -22,10 +27,37 @@ public final class Tools implements Callable<Integer> {
 
     /** Runs one benchmark or soak; exits with the codes of the {@code stardust} command. */
     public static void main(String[] args) {
+        if (args.length > 0 && args[0].equals("--needs")) {
+            System.out.println(needs(Arrays.copyOfRange(args, 1, args.length)));
+            return;
+        }
         System.exit(run(args));
     }
 
+    /** Returns the command's needs for the launcher, separated by spaces. Help and usage errors need nothing. */
+    static String needs(String... args) {
+        try {
+            List<CommandLine> commands = commandLine().parseArgs(args).asCommandLineList();
+            if (commands.stream().anyMatch(line -> line.isUsageHelpRequested() || line.isVersionHelpRequested())) {
+                return "";
+            }
+            return commands.stream()
+                    .flatMap(line ->
+                            line.getCommand() instanceof Need.Declared command ? command.needs() : Stream.empty())
+                    .map(need -> need.name().toLowerCase(Locale.ROOT))
+                    .distinct()
+                    .sorted()
+                    .collect(Collectors.joining(" "));
+        } catch (ParameterException e) {
+            return ""; // The run that follows reports it.
+        }
+    }
+
     public static int run(String... args) {
+        return commandLine().execute(args);
+    }
+
+    private static CommandLine commandLine() {
         CommandLine line = new CommandLine(new Tools())
                 .addSubcommand(
                         group("bench", "Run a benchmark and write its report to target/reports/.", Benches.all()))
@@ -43,7 +75,7 @@ public final class Tools implements Callable<Integer> {
             failure.printStackTrace(command.getErr());
             return ToolException.INTERNAL;
         });
-        return line.setCaseInsensitiveEnumValuesAllowed(true).execute(args);
+        return line.setCaseInsensitiveEnumValuesAllowed(true);
     }
 
     private static CommandLine group(String name, String about, Map<String, Callable<Integer>> members) {

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,7 +47,7 @@ class PreflightTest {
 
     @Test
     void missingKvmIsReportedInOneLineAndIsNotFatal() throws IOException, InterruptedException {
-        for (String purpose : new String[] {"node", "demo", "test", "soak", "bench"}) {
+        for (String purpose : new String[] {"node", "demo", "test", "build"}) {
             String command = purpose.equals("node") ? "preflight_node" : "preflight " + purpose;
             Answer answer = without("/dev/absent", "preflight_tools() { :; }; " + command);
             assertEquals(
@@ -114,7 +115,7 @@ class PreflightTest {
         Path empty = Files.createDirectory(folder.resolve("bin"));
         String hidden = "command() { return 1; }; id() { echo 1000; }; PATH=" + empty + " missing_packages %s >>"
                 + folder.resolve("packages") + "; PATH=$PATH:/usr/bin";
-        for (String purpose : new String[] {"node", "demo", "test", "bench"}) {
+        for (String purpose : new String[] {"node", "demo", "test", "linux", "lab"}) {
             Files.deleteIfExists(folder.resolve("packages"));
             without(
                     "/dev/absent",
@@ -196,5 +197,29 @@ class PreflightTest {
         Answer refused = without("/dev/absent", choose.formatted("TMPDIR=/tmp"));
         assertEquals(REFUSED, refused.code());
         assertTrue(refused.said().contains("Set TMPDIR to a directory that is not"), refused::said);
+    }
+
+    @Test
+    void everyNeedHasPackagesAndServersAreInstalledOnlyOnRequest() throws IOException, InterruptedException {
+        for (Need need : Need.values()) {
+            Answer answer = without(
+                    "/dev/absent",
+                    "want() { echo \"wants $*\"; }; apt-cache() { :; }; packages_for "
+                            + need.name().toLowerCase(Locale.ROOT));
+            assertTrue(answer.code() == 0 && answer.said().startsWith("wants "), answer::said);
+            assertEquals(need == Need.REGISTRY, answer.said().contains("nginx"), answer::said);
+            assertEquals(need == Need.MEMCACHED, answer.said().contains("memcached"), answer::said);
+        }
+    }
+
+    @Test
+    void packagesAreChosenAfterAptHasItsLists() throws IOException, InterruptedException {
+        Answer answer = without(
+                "/dev/absent",
+                """
+                missing_packages() { jdk_package; }; id() { echo 0; }
+                apt-get() { lists=Package:; }; apt-cache() { echo "${lists:-}"; }
+                preflight_tools build""");
+        assertEquals(new Answer(0, "stardust: installing openjdk-17-jdk-headless\nwent on\n"), answer);
     }
 }

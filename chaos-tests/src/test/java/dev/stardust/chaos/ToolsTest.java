@@ -51,4 +51,23 @@ class ToolsTest {
         assertEquals(USAGE, Tools.run("bench", "cluster", "--part", "placement", "--seconds", "5"));
         assertEquals(USAGE, Tools.run("bench", "cluster", "--part", "peers", "--rounds", "5"));
     }
+
+    @Test
+    void onlyTheSelectedPartsDeclareNeeds() {
+        assertEquals("", Tools.needs("bench", "cluster", "--trace", "file"));
+        assertEquals("linux", Tools.needs("bench", "cluster", "--part", "pgbench"));
+        assertEquals("", Tools.needs("bench", "store", "--only", "index"));
+        assertEquals("borg images", Tools.needs("bench", "store", "--only=tools", "--tools", "borg"));
+        assertEquals(
+                "borg casync images linux mksquashfs qemu_img registry restic zstd", Tools.needs("bench", "store"));
+        assertEquals("lab", Tools.needs("bench", "vmm", "--parts", "boot"));
+        assertEquals("", Tools.needs("soak", "hostile"));
+    }
+
+    @Test
+    void helpAndUnknownOptionsNeedNothing() {
+        assertEquals("", Tools.needs("bench", "store", "--help"));
+        assertEquals("", Tools.needs("bench", "store", "--unknown"));
+        assertEquals("", Tools.needs("bench"));
+    }
 }

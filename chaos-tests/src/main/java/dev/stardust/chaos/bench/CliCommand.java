@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.GuestRunner;
@@ -16,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -26,7 +28,7 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench cli --from ../stardust-old",
         description = "Compare the time of whole commands with an older version of Stardust and with podman.")
-final class CliCommand implements Callable<Integer> {
+final class CliCommand implements Callable<Integer>, Need.Declared {
     @Option(
             names = "--from",
             paramLabel = "DIRECTORY",
@@ -39,6 +41,11 @@ final class CliCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "Measure each program N times, after one warm-up round (default: 5).")
     private int rounds = 5;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.GIT);
+    }
 
     @Override
     public Integer call() throws IOException {

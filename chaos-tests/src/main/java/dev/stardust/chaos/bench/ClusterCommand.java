@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.cluster.FailoverPart;
@@ -33,6 +34,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -48,7 +50,7 @@ import picocli.CommandLine.Spec;
         description = "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real"
                 + " VMs on three nodes. Only the deploy needs KVM. With --trace, measure rebalancing instead."
                 + " With --part, run one of the other cluster benchmarks instead.")
-final class ClusterCommand implements Callable<Integer> {
+final class ClusterCommand implements Callable<Integer>, Need.Declared {
     private static final int HOSTS = 10_000;
     private static final int PLACED = 1_000_000;
     private static final int MAX_SIMULATED = 1_000;
@@ -114,6 +116,18 @@ final class ClusterCommand implements Callable<Integer> {
 
     @Option(names = "--host-cpus", paramLabel = "N", description = "Give each of those hosts N CPUs (default: 4).")
     private int hostCpus = 4;
+
+    @Override
+    public Stream<Need> needs() {
+        if (part == null) {
+            return trace == null ? Stream.of(Need.QEMU) : Stream.empty();
+        }
+        return switch (part) {
+            case PEERS, PLACEMENT -> Stream.empty();
+            case FAILOVER -> Stream.of(Need.QEMU);
+            case PGBENCH -> Stream.of(Need.LINUX);
+        };
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
@@ -17,6 +18,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -31,7 +33,7 @@ import picocli.CommandLine.Spec;
         footer = "  ./stardust bench copy --mib 16 --rounds 5",
         description = "Compare the throughput of 'stardust cp' and 'stardust exec' with that of scp and ssh, to"
                 + " and from a guest.")
-final class CopyCommand implements Callable<Integer> {
+final class CopyCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
     private static final int COPY_S = 300;
@@ -53,6 +55,11 @@ final class CopyCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.SSH);
+    }
 
     @Override
     public Integer call() throws IOException {

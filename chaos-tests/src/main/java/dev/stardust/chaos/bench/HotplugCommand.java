@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -22,7 +23,7 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench hotplug --parts headroom --from ../stardust-old",
         description = "Compare the speed of hotplug with libvirt, and measure what the default headroom costs.")
-final class HotplugCommand implements Callable<Integer> {
+final class HotplugCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 180_000;
 
     enum Part {
@@ -48,6 +49,11 @@ final class HotplugCommand implements Callable<Integer> {
             paramLabel = "DIRECTORY",
             description = "Also compare the cost of headroom with the older, built checkout in this directory.")
     private Path from;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX);
+    }
 
     @Override
     public Integer call() throws IOException {

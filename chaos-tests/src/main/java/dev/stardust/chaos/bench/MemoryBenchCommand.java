@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -16,6 +17,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -27,7 +29,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust bench memory --from ../stardust-old",
         description =
                 "Measure persistent memory: a warm restart of memcached, reboots, the size of a save, and access times.")
-final class MemoryBenchCommand implements Callable<Integer> {
+final class MemoryBenchCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 180_000;
     private static final int RAM_MIB = 256;
     private static final int ACCESS_MIB = 64;
@@ -57,6 +59,11 @@ final class MemoryBenchCommand implements Callable<Integer> {
             new ReportTable("medians", "persistent, ms", "baseline, ms", "its spread", "ratio", "at most");
     private LocalCluster cluster;
     private Member node;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.MEMCACHED);
+    }
 
     @Override
     public Integer call() throws IOException {

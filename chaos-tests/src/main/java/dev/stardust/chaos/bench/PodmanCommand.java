@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.everyday.CommandResult;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 
 /** Implements {@code stardust bench podman}, which compares everyday commands in Stardust and in podman. */
@@ -28,9 +30,14 @@ import picocli.CommandLine.Command;
         footer = "  ./stardust bench podman",
         description =
                 "Run everyday commands with both Stardust and podman, and compare output, exit code and" + " duration.")
-final class PodmanCommand implements Callable<Integer> {
+final class PodmanCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.GuestRunner;
@@ -32,7 +33,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust bench state --parts saves,starts",
         description = "Compare snapshot speed with QEMU and libvirt, and measure how fast VMs start from"
                 + " snapshots, clones and bundles.")
-final class StateCommand implements Callable<Integer> {
+final class StateCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 180_000;
 
     /** The pause between measurements, so that background work from one does not slow down the next. */
@@ -68,6 +69,15 @@ final class StateCommand implements Callable<Integer> {
             description =
                     "Run only these parts, separated by commas: saves, incremental, scattered, starts, boots, large, gc (default: all).")
     private List<Part> parts = List.of(Part.values());
+
+    @Override
+    public Stream<Need> needs() {
+        return parts.stream().flatMap(part -> switch (part) {
+            case SAVES -> Stream.of(Need.QEMU, Need.QEMU_IMG);
+            case INCREMENTAL -> Stream.of(Need.QEMU);
+            case SCATTERED, STARTS, BOOTS, LARGE, GC -> Stream.of(Need.LINUX);
+        });
+    }
 
     @Override
     public Integer call() throws IOException {

@@ -2,6 +2,7 @@ package dev.stardust.chaos.bench;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -28,7 +29,7 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench tokens",
         description = "Compare the time of 'ps' with a limited token and with the root token, both over TLS.")
-final class TokensCommand implements Callable<Integer> {
+final class TokensCommand implements Callable<Integer>, Need.Declared {
     private static final int LIMIT_S = 300;
     private static final int VMS = 10;
     private static final int IN_A_ROW = 20;
@@ -40,6 +41,11 @@ final class TokensCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "Measure N rounds of " + IN_A_ROW + " commands for each token (default: 20).")
     private int rounds = 20;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.QEMU);
+    }
 
     @Override
     public Integer call() throws IOException {

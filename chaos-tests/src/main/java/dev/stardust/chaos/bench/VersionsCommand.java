@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.GuestRunner;
@@ -15,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -26,7 +28,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust bench versions --from ../stardust-old",
         description = "Compare VM start, exec, disk I/O and migration in this version of Stardust and in an older one."
                 + " Migration is measured only with KVM.")
-final class VersionsCommand implements Callable<Integer> {
+final class VersionsCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 180_000;
     private static final String WRITE =
             "dd if=/dev/zero of=/root/file bs=64k count=1024 oflag=direct conv=notrunc,fsync";
@@ -44,6 +46,11 @@ final class VersionsCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "Measure each version N times, after one warm-up round (default: 7).")
     private int rounds = 7;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.GIT);
+    }
 
     @Override
     public Integer call() throws IOException {

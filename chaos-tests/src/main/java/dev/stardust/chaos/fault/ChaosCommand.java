@@ -1,5 +1,6 @@
 package dev.stardust.chaos.fault;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.net.Network;
@@ -24,6 +25,7 @@ import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -37,7 +39,7 @@ import picocli.CommandLine.Option;
         footer = "  sudo ./stardust chaos --faults cut-off,disk-full --leader",
         description = "Inject network, process, disk and clock faults into a local five-node cluster, one host"
                 + " per round. Check that no VM runs twice and that every VM recovers. Needs root.")
-public final class ChaosCommand implements Callable<Integer> {
+public final class ChaosCommand implements Callable<Integer>, Need.Declared {
     private static final int HOSTS = 5;
     private static final int PORT_BASE = 7700;
 
@@ -63,6 +65,11 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "SEED",
             description = "Seed the random choice of faults and hosts (default: 1).")
     private long seed = 1;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.QEMU, Need.NETWORK);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.soak;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.Report;
 import java.io.IOException;
@@ -7,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -18,7 +20,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust soak all --only tests-sleep,kvm-migrate",
         description = "Run every long test, in parts of at most 60 min. Parts that have passed on this commit are"
                 + " skipped, so an interrupted run resumes.")
-final class AllCommand implements Callable<Integer> {
+final class AllCommand implements Callable<Integer>, Need.Declared {
     /** Stops a part that hangs. The slowest part, {@code kvm-network}, needs 35 min on a slow host. */
     private static final Duration PART_LIMIT = Duration.ofMinutes(60);
 
@@ -31,6 +33,12 @@ final class AllCommand implements Callable<Integer> {
 
     @Option(names = "--report", description = "Print the latest result of each part, and run none.")
     private boolean reportOnly;
+
+    @Override
+    public Stream<Need> needs() {
+        // Each part runs the launcher again.
+        return Stream.of(Need.GIT);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

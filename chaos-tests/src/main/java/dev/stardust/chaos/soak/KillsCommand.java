@@ -1,5 +1,6 @@
 package dev.stardust.chaos.soak;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.fault.KillPhase;
@@ -44,7 +45,7 @@ import picocli.CommandLine.TypeConversionException;
         footer = "  ./stardust soak kills --times 2",
         description = "Kill the source, the target or the leader during migrations and other moves, and check that the"
                 + " cluster recovers. Kills both the node process alone and the node with its workers.")
-final class KillsCommand implements Callable<Integer> {
+final class KillsCommand implements Callable<Integer>, Need.Declared {
     private static final int NODES = 3;
 
     @Option(
@@ -87,6 +88,11 @@ final class KillsCommand implements Callable<Integer> {
     private final List<KillResult> migrations = new ArrayList<>();
     private final List<KillResult> postCopies = new ArrayList<>();
     private final Map<MoveKind, List<KillResult>> otherMoves = new EnumMap<>(MoveKind.class);
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.soak;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.Report;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -28,7 +30,7 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak kvm --steps restore,clone",
         description = "Run Linux guests on Stardust's own VMM in a lab machine, through real nodes and the CLI.")
-final class KvmCommand implements Callable<Integer> {
+final class KvmCommand implements Callable<Integer>, Need.Declared {
     /** A step that fails because the lab has stalled is tried again in a new lab. Any other failure is final. */
     private static final int TRIES = 2;
 
@@ -45,6 +47,11 @@ final class KvmCommand implements Callable<Integer> {
     private final List<String> problems = new ArrayList<>();
     private final Map<String, Integer> failedTries = new HashMap<>();
     private Path logs;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LAB, Need.WIREGUARD);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

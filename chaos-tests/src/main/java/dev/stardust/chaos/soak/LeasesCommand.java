@@ -1,6 +1,7 @@
 package dev.stardust.chaos.soak;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.InProcessCli;
@@ -29,6 +30,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -43,7 +45,7 @@ import picocli.CommandLine.Spec;
         footer = "  ./stardust soak leases --minutes 30 --lease 7 --always-busy",
         description = "Check that no host lease expires and no VM is fenced in an idle three-node cluster. The second"
                 + " half of the run keeps all CPUs busy.")
-final class LeasesCommand implements Callable<Integer> {
+final class LeasesCommand implements Callable<Integer>, Need.Declared {
     private static final int NODES = 3;
     private static final int LOOK_MS = 1_000;
     private static final int SETTLE_MS = 10_000;
@@ -75,6 +77,11 @@ final class LeasesCommand implements Callable<Integer> {
 
     /** The resource use of a process in one half of the run: CPU in percent of one core, and memory at the end. */
     private record Use(double cpuPercent, long pssKib) {}
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.QEMU);
+    }
 
     @Override
     public Integer call() throws IOException {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.soak;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.net.Network;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -35,7 +37,7 @@ import picocli.CommandLine.Spec;
         footer = "  sudo ./stardust soak link --fill-mib 1024",
         description = "Migrate four VMs at once over a link of 1 Gbit/s, and back within a bandwidth budget. Check that"
                 + " no lease expires and that the budget holds. Needs root.")
-final class LinkCommand implements Callable<Integer> {
+final class LinkCommand implements Callable<Integer>, Need.Declared {
     private static final List<String> VMS = List.of("vm-1", "vm-2", "vm-3", "vm-4");
     private static final int TIMEOUT_MS = 300_000;
     private static final int PORT_BASE = 7700;
@@ -62,6 +64,11 @@ final class LinkCommand implements Callable<Integer> {
     private final ReportTable table = new ReportTable("budget", "MiB on the link", "seconds", "MiB/s");
     private LocalCluster cluster;
     private ShapedLink link;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.QEMU, Need.NAMESPACES);
+    }
 
     @Override
     public Integer call() throws IOException {

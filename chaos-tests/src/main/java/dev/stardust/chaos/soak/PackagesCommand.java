@@ -1,6 +1,7 @@
 package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.report.Report;
@@ -25,7 +26,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust soak packages --only deb",
         description = "Install, upgrade and remove Stardust in Debian 12 without Java, while a VM runs. Run the"
                 + " everyday commands, the README's first commands and the tutorial in Debian 13. Needs root.")
-final class PackagesCommand implements Callable<Integer> {
+final class PackagesCommand implements Callable<Integer>, Need.Declared {
     private static final int STEP_TIMEOUT_S = 2_400;
 
     /**
@@ -74,6 +75,11 @@ final class PackagesCommand implements Callable<Integer> {
 
     private final Path home = Report.home().toAbsolutePath();
     private final Path scripts = home.resolve("chaos-tests/src/test/packages");
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.WIREGUARD, Need.CONTAINERS, Need.LINTIAN, Need.GIT);
+    }
 
     @Override
     public Integer call() throws IOException {

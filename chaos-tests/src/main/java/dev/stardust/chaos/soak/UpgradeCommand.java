@@ -2,6 +2,7 @@ package dev.stardust.chaos.soak;
 
 import static dev.stardust.chaos.ToolException.require;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.linux.DaxImage;
@@ -23,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -34,7 +36,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust soak upgrade --only " + Version.PREVIOUS,
         description =
                 "Test a rolling upgrade from older versions of Stardust, and check that the guests keep" + " running.")
-final class UpgradeCommand implements Callable<Integer> {
+final class UpgradeCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 180_000;
     private static final int BEAT_MS = 30_000;
     private static final String LINUX = "linux";
@@ -62,6 +64,11 @@ final class UpgradeCommand implements Callable<Integer> {
     private String release;
     private String kernel;
     private int deployments;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.GIT);
+    }
 
     @Override
     public Integer call() throws IOException {

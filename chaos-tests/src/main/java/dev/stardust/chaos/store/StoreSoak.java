@@ -1,5 +1,6 @@
 package dev.stardust.chaos.store;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.TempFolder;
 import dev.stardust.chaos.report.MachineDescription;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -24,7 +26,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust soak store --kills 20 --cuts 2 --flips 100",
         description = "Check that the chunk store keeps its data through SIGKILL and power cuts, and that it"
                 + " detects flipped bits.")
-public final class StoreSoak implements Callable<Integer> {
+public final class StoreSoak implements Callable<Integer>, Need.Declared {
     @Option(
             names = "--kills",
             paramLabel = "N",
@@ -53,6 +55,11 @@ public final class StoreSoak implements Callable<Integer> {
     private Long seed;
 
     private final List<String> wrong = new ArrayList<>();
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LAB);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

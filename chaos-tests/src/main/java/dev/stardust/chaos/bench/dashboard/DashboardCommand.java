@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.dashboard;
 
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.browser.Browser;
@@ -31,7 +32,7 @@ import picocli.CommandLine.Option;
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench dashboard --screenshot map.png",
         description = "Measure the dashboard in Chromium, on a real node with 50 simulated hosts and 5,000 VMs.")
-public final class DashboardCommand implements Callable<Integer> {
+public final class DashboardCommand implements Callable<Integer>, Need.Declared {
     private static final int HOSTS = 50;
     private static final int VMS = 5_000;
     private static final int CHANGE_INTERVAL_S = 2;
@@ -57,6 +58,11 @@ public final class DashboardCommand implements Callable<Integer> {
     private Path screenshot;
 
     private final SplittableRandom random = new SplittableRandom(1);
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.BROWSER);
+    }
 
     @Override
     public Integer call() throws IOException, InterruptedException {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench.density;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -9,6 +10,7 @@ import dev.stardust.chunk.file.ProcessUser;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -20,7 +22,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust bench density --parts linux --vms 10",
         description =
                 "Measure the host memory of many VMs, and the time to wake a VM, run a container and import a layer. Needs root and 10 GiB of memory.")
-public final class DensityCommand implements Callable<Integer> {
+public final class DensityCommand implements Callable<Integer>, Need.Declared {
     enum Part {
         LINUX,
         GUESTS,
@@ -51,6 +53,15 @@ public final class DensityCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "Repeat each timed step N times, after one warm-up round (default: 9).")
     private int rounds = 9;
+
+    @Override
+    public Stream<Need> needs() {
+        return parts.stream().flatMap(part -> switch (part) {
+            case GUESTS -> Stream.of(Need.QEMU);
+            case CONTAINER -> Stream.of(Need.LINUX, Need.CONTAINERS);
+            case LINUX, WAKE, IMPORT -> Stream.of(Need.LINUX);
+        });
+    }
 
     @Override
     public Integer call() throws IOException {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench.migrate;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.Microvm;
 import dev.stardust.chaos.bench.TestGuestPart;
@@ -33,7 +34,7 @@ import picocli.CommandLine.Spec;
         footer = "  sudo ./stardust bench migrate --parts first,return --text-mib 80",
         description = "Compare migration in Stardust and in QEMU, with a Debian guest that runs Redis and PostgreSQL."
                 + " Needs root.")
-public final class MigrateCommand implements Callable<Integer> {
+public final class MigrateCommand implements Callable<Integer>, Need.Declared {
     private static final int QEMU_DEFAULT_DOWNTIME_MS = 300;
     private static final int TEST_GUEST_DOWNTIME_MS = 20;
     private static final int TEST_GUEST_ROUNDS = 25;
@@ -124,6 +125,16 @@ public final class MigrateCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
+
+    @Override
+    public Stream<Need> needs() {
+        return selected().stream().flatMap(part -> {
+            if (part == Part.LOOPBACK) {
+                return Stream.of(Need.QEMU, Need.NAMESPACES);
+            }
+            return part.row != null && withQemu() ? Stream.of(Need.LINUX, Need.QEMU_IMG) : Stream.of(Need.LINUX);
+        });
+    }
 
     @Override
     public Integer call() throws IOException {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench.network;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -12,6 +13,7 @@ import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -23,7 +25,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust bench network --only containers,migration --tunnels vxlan",
         description = "Compare the cluster network with hand-made tunnels, and measure the gap during a migration and"
                 + " the time for a change to reach all hosts. Needs root.")
-public final class NetworkCommand implements Callable<Integer> {
+public final class NetworkCommand implements Callable<Integer>, Need.Declared {
     private static final int MAX_ADDRESSES = 1000;
 
     enum Part {
@@ -65,6 +67,11 @@ public final class NetworkCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "Compare changes among 10 addresses with changes among N, at most 1000 (default: 1000).")
     private int addresses = MAX_ADDRESSES;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.WIREGUARD, Need.CONTAINERS, Need.IPERF3);
+    }
 
     @Override
     public Integer call() throws IOException {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench.store;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -14,8 +15,10 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -27,7 +30,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust bench store --only tools --tools Stardust,borg",
         description = "Measure the chunk store on Debian disk images, and compare it with borg, restic, casync,"
                 + " squashfs and zstd.")
-public final class StoreCommand implements Callable<Integer> {
+public final class StoreCommand implements Callable<Integer>, Need.Declared {
     @Option(
             names = "--rounds",
             paramLabel = "N",
@@ -137,6 +140,26 @@ public final class StoreCommand implements Callable<Integer> {
     }
 
     @Override
+    public Stream<Need> needs() {
+        return (parts == null ? allParts().keySet() : parts).stream().flatMap(part -> switch (part) {
+            case "speeds", "cuts", "scrub", "clone" -> Stream.of(Need.IMAGES);
+            case "files" -> Stream.of(Need.BORG);
+            case "density", "layered", "mixed" -> Stream.of(Need.LINUX, Need.QEMU_IMG);
+            case "dedup", "guest-io", "cold-bucket", "encrypted-io" -> Stream.of(Need.LINUX);
+            case "pull" -> Stream.of(Need.IMAGES, Need.REGISTRY, Need.CASYNC);
+            case "backup" -> Stream.of(Need.IMAGES, Need.RESTIC);
+            case "encrypted-import" -> Stream.of(Need.IMAGES, Need.BORG);
+            case "tools" ->
+                Stream.concat(
+                        Stream.of(Need.IMAGES),
+                        selectedTools().stream()
+                                .flatMap(tool -> tool.programs().stream())
+                                .map(program -> Need.valueOf(program.toUpperCase(Locale.ROOT))));
+            default -> Stream.empty();
+        });
+    }
+
+    @Override
     public Integer call() throws Exception {
         Map<String, Part> all = allParts();
         List<String> names = parts == null ? List.copyOf(all.keySet()) : parts;
@@ -179,12 +202,17 @@ public final class StoreCommand implements Callable<Integer> {
         return new BenchImages(cache()).make();
     }
 
-    private List<StoreTool> wanted() {
+    private List<StoreTool> selectedTools() {
         List<StoreTool> all = new ArrayList<>(List.of(new ResidentTool(false)));
         all.addAll(ShellTool.all());
         if (tools != null) {
             all.removeIf(tool -> tools.stream().noneMatch(tool.name()::startsWith));
         }
+        return all;
+    }
+
+    private List<StoreTool> wanted() {
+        List<StoreTool> all = selectedTools();
         for (StoreTool tool : all) {
             for (String program : tool.programs()) {
                 if (!External.present(program)) {

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.bench.vmm;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.Microvm;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -32,7 +34,7 @@ import picocli.CommandLine.Spec;
         footer = "  ./stardust bench vmm --parts start,memory --vms 50",
         description = "Compare Stardust's VMM with a minimal VMM in C and with QEMU: start time, memory per VM,"
                 + " Linux boot time, and disk and network throughput.")
-public final class VmmCommand implements Callable<Integer> {
+public final class VmmCommand implements Callable<Integer>, Need.Declared {
     private static final int MAX_VMS = 250;
 
     /** The parts of the benchmark that {@code --parts} can select. */
@@ -68,6 +70,15 @@ public final class VmmCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
+
+    @Override
+    public Stream<Need> needs() {
+        return wanted().stream().flatMap(part -> switch (part) {
+            case BOOT -> Stream.of(Need.LAB);
+            case IO -> Stream.of(Need.LAB, Need.FIO, Need.IPERF3);
+            default -> Stream.of(Need.QEMU);
+        });
+    }
 
     @Override
     public Integer call() throws IOException {
