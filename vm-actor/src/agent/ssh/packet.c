@@ -118,6 +118,9 @@ void put_text(const char *text) {
     put_bytes(text, strlen(text));
 }
 
+/* SFTP version 3 has unsigned 32-bit times. Without the clamp, 1960 would arrive as 2096. */
+static void put_time(time_t seconds) { put_number(seconds < 0 ? 0 : seconds > UINT32_MAX ? UINT32_MAX : (uint64_t)seconds, 4); }
+
 void put_attributes(const struct stat *status) {
     put_number(status == NULL ? 0 : HAS_SIZE | HAS_OWNER | HAS_MODE | HAS_TIMES, 4);
     if (status != NULL) {
@@ -125,8 +128,8 @@ void put_attributes(const struct stat *status) {
         put_number(status->st_uid, 4);
         put_number(status->st_gid, 4);
         put_number(status->st_mode, 4);
-        put_number((uint64_t)status->st_atime, 4);
-        put_number((uint64_t)status->st_mtime, 4);
+        put_time(status->st_atime);
+        put_time(status->st_mtime);
     }
 }
 

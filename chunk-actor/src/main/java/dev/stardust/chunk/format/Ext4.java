@@ -48,12 +48,15 @@ public final class Ext4 {
     /** Creates an image of a directory's contents in {@code image}, an existing empty file. */
     public static void make(Path folder, Path image) throws IOException {
         Size size = new Size();
-        Files.walkFileTree(folder, new Sizes(size));
+        Ext4Edits edits = new Ext4Edits();
+        Path root = folder.toRealPath();
+        Files.walkFileTree(root, new Survey(root, size, edits));
         Tool.run(
                 PACKAGE,
                 "to create a disk image from " + folder,
                 command(folder, image, size, Shape.FITTING),
                 new ToolSandbox().archive(folder).create(image));
+        edits.apply(image, new ToolSandbox());
     }
 
     /**
@@ -117,26 +120,30 @@ public final class Ext4 {
         }
     }
 
-    /** Adds the files of a tree, links not followed. */
-    private static final class Sizes extends SimpleFileVisitor<Path> {
+    /** Collects the sizes of a tree's files, and the times that mke2fs would change. Follows no links. */
+    private static final class Survey extends SimpleFileVisitor<Path> {
+        private final int rootLength;
         private final Size size;
+        private final Ext4Edits edits;
 
-        Sizes(Size size) {
+        Survey(Path root, Size size, Ext4Edits edits) {
+            rootLength = FileNames.of(root).length();
             this.size = size;
+            this.edits = edits;
         }
 
         @Override
-        public FileVisitResult preVisitDirectory(Path folder, BasicFileAttributes attributes) {
-            return add(attributes);
+        public FileVisitResult preVisitDirectory(Path folder, BasicFileAttributes attributes) throws IOException {
+            return visitFile(folder, attributes);
         }
 
         @Override
-        public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
-            return add(attributes);
-        }
-
-        private FileVisitResult add(BasicFileAttributes attributes) {
+        public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
             size.add(attributes.size(), 0);
+            long seconds = attributes.lastModifiedTime().toInstant().getEpochSecond();
+            if (Ext4Edits.isWide(seconds)) {
+                edits.setTime("." + FileNames.of(file).substring(rootLength), seconds);
+            }
             return FileVisitResult.CONTINUE;
         }
     }

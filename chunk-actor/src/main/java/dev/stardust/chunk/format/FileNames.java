@@ -1,11 +1,13 @@
 package dev.stardust.chunk.format;
 
 import java.io.ByteArrayOutputStream;
+import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CharsetDecoder;
 import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 
 /**
  * Converts between Linux file names, which are arbitrary bytes, and strings. Bytes 80 to ff that are not valid UTF-8
@@ -31,6 +33,12 @@ final class FileNames {
             }
         }
         return out.flip().toString();
+    }
+
+    /** Returns the absolute path without a final slash. Only a path's URI preserves bytes that are not valid text. */
+    static String of(Path path) {
+        String encoded = path.toUri().getRawPath().replaceFirst("/$", "").replace("+", "%2B");
+        return ofLatin1(URLDecoder.decode(encoded, StandardCharsets.ISO_8859_1));
     }
 
     /** Decodes a name that the tar library read as ISO 8859-1. The library still reads pax headers as UTF-8. */

@@ -9,8 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * Creates an ext4 disk image from an in-memory file tree, using tar, mke2fs and debugfs. Without root it runs under
@@ -67,44 +65,20 @@ final class TreeDisk {
                         }
                     },
                     () -> {});
-            setXattrs(image, guarded);
+            setMetadata(image, guarded);
         } finally {
             TemporaryDirectory.remove(guarded);
         }
     }
 
-    /**
-     * Uses debugfs, which lets any user set any attribute. It always exits with 0, so failures are read from its
-     * output.
-     */
-    private void setXattrs(Path image, Path values) throws IOException {
-        StringBuilder script = new StringBuilder();
-        tree.walkOnce((path, node) -> addXattrs(node, "/" + path, values, script));
-        if (script.length() == 0) {
-            return;
-        }
-        Path file = Files.write(values.resolve("script"), FileNames.bytes(script.toString()));
-        String said = Tool.run(
-                Ext4.PACKAGE,
-                PURPOSE,
-                List.of(Tool.ofSystem("debugfs"), "-w", "-f", file.toString(), image.toString()),
-                new ToolSandbox().read(values).write(image));
-        String wrong = said.lines().filter(line -> !line.startsWith("debugfs")).collect(Collectors.joining("; "));
-        if (!wrong.isEmpty()) {
-            throw new IOException("debugfs could not set extended attributes: " + wrong);
-        }
-    }
-
-    private static void addXattrs(FileNode node, String path, Path values, StringBuilder script) throws IOException {
-        for (Map.Entry<String, byte[]> xattr : node.xattrs().entrySet()) {
-            if ((path + xattr.getKey()).matches("(?s).*[\"\\p{Cntrl}].*")) {
-                throw new BadArchiveException("cannot set an extended attribute of '" + path
-                        + "': debugfs does not accept quotes or control characters in names");
+    private void setMetadata(Path image, Path values) throws IOException {
+        Ext4Edits edits = new Ext4Edits();
+        tree.walkOnce((path, node) -> {
+            edits.setXattrs("/" + path, node.xattrs(), values);
+            if (Ext4Edits.isWide(node.modifiedS())) {
+                edits.setTime("/" + path, node.modifiedS());
             }
-            Path value = Files.createTempFile(values, "v", "");
-            Files.write(value, xattr.getValue());
-            script.append("ea_set -f ").append(value).append(" \"").append(path).append("\" \"");
-            script.append(xattr.getKey()).append("\"\n");
-        }
+        });
+        edits.apply(image, new ToolSandbox().read(values));
     }
 }

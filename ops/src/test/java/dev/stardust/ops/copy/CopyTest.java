@@ -162,6 +162,35 @@ class CopyTest {
                 .contains("points outside"));
     }
 
+    @Test
+    void timesBefore1970AndAfter2038SurviveInBothDirections() throws Exception {
+        Path made = Files.createDirectory(folder.resolve("made"));
+        List<String> times = List.of("-315619200", "2208988800", "10413792000");
+        for (String time : times) {
+            run("touch", "-d", "@" + time, made.resolve(time).toString());
+        }
+        for (String format : List.of("gnu", "pax")) {
+            byte[] tar = run("tar", "-C", made.toString(), "--format=" + format, "-cf", "-", ".");
+            Path to = Files.createDirectory(folder.resolve(format));
+            copy(new TarSource(new ByteArrayInputStream(tar)), unpacking(to), "", to);
+            ByteArrayOutputStream out = new ByteArrayOutputStream();
+            copy(
+                    AgentCommand.source(LocalAgent.start(AgentCommand.packing(to.toString(), false))),
+                    new ContentTarget(out, false),
+                    "back",
+                    Path.of("-"));
+            Path back = Files.write(folder.resolve("tar"), out.toByteArray());
+            run("tar", "-C", to.toString(), "--warning=none", "-xf", back.toString());
+            for (String time : times) {
+                assertEquals(
+                        Long.parseLong(time),
+                        Files.getLastModifiedTime(to.resolve("back/" + time))
+                                .toInstant()
+                                .getEpochSecond());
+            }
+        }
+    }
+
     private static byte[] run(String... command) throws Exception {
         Process process = new ProcessBuilder(command)
                 .redirectError(ProcessBuilder.Redirect.INHERIT)

@@ -52,6 +52,10 @@ final class AgentFields {
     record Field(int tag, byte[] bytes) {
         /** Decodes an unsigned number of up to eight bytes. Returns -1 if it does not fit a long. */
         long number() {
+            return Math.max(signed(), -1);
+        }
+
+        private long signed() {
             if (bytes.length > Long.BYTES) {
                 return -1;
             }
@@ -59,7 +63,7 @@ final class AgentFields {
             for (int i = bytes.length - 1; i >= 0; i--) {
                 n = (n << Byte.SIZE) | (bytes[i] & 0xff);
             }
-            return Math.max(n, -1);
+            return n;
         }
 
         /** Decodes text, replacing control characters so that it is safe to print. */
@@ -141,6 +145,15 @@ final class AgentFields {
                 .findFirst()
                 .map(Field::number)
                 .orElse(otherwise);
+    }
+
+    /** Returns a time in seconds since 1970, which is negative for an earlier one, or 0 if the field is missing. */
+    static long seconds(List<Field> fields, int tag) {
+        return fields.stream()
+                .filter(f -> f.tag() == tag)
+                .findFirst()
+                .map(Field::signed)
+                .orElse(0L);
     }
 
     static String text(List<Field> fields, int tag) {

@@ -86,7 +86,7 @@ public record ArchiveEntry(
                 AgentFields.number(fields, AgentFields.OWNER, -1),
                 AgentFields.number(fields, AgentFields.GROUP, -1),
                 AgentFields.number(fields, AgentFields.SIZE, 0),
-                AgentFields.number(fields, AgentFields.SECONDS, 0),
+                AgentFields.seconds(fields, AgentFields.SECONDS),
                 AgentFields.number(fields, AgentFields.NANOSECONDS, 0),
                 AgentFields.number(fields, AgentFields.CODE, 0) != 0,
                 bytes(fields, AgentFields.LINK),

@@ -108,7 +108,7 @@ final class FileDownload implements AgentConnection.Stream {
             case AgentFrame.OPENED -> {
                 List<AgentFields.Field> fields = AgentFields.parse(frame.payload());
                 long claimed = AgentFields.number(fields, AgentFields.SIZE);
-                long modified = AgentFields.number(fields, AgentFields.MODIFIED);
+                long modified = AgentFields.seconds(fields, AgentFields.MODIFIED);
                 int permissions = (int) AgentFields.number(fields, AgentFields.MODE) & 0777;
                 task(() -> {
                     mode = permissions;
@@ -130,7 +130,8 @@ final class FileDownload implements AgentConnection.Stream {
     }
 
     private void open(long claimed, long modified) throws IOException {
-        Path wanted = target.resolveSibling(target.getFileName() + "." + claimed + "-" + modified + ".part");
+        Path wanted = target.resolveSibling(
+                target.getFileName() + "." + claimed + "-" + Long.toUnsignedString(modified) + ".part");
         if (partial != null && (!partial.equals(wanted) || at > claimed)) {
             // The guest's file has changed since the partial download.
             Files.deleteIfExists(partial);

@@ -53,7 +53,7 @@ final class FileUpload implements AgentConnection.Stream {
             byte[] payload = new AgentFields()
                     .add(AgentFields.PATH, path)
                     .add(AgentFields.MODE, mode)
-                    .add(AgentFields.PARTIAL, size + "-" + modifiedMs)
+                    .add(AgentFields.PARTIAL, size + "-" + Long.toUnsignedString(modifiedMs))
                     .payload();
             stream = connection.open(this, AgentFrame.WRITE_FILE, payload);
         }

@@ -12,6 +12,8 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -283,7 +285,9 @@ final class GuestAgentTest {
         assertEquals(80 << 20, await(agent.download(inGuest.toString(), back, io)));
         assertCopied(source, back);
         Path empty = Files.createFile(dir.resolve("empty"));
+        Files.setLastModifiedTime(empty, FileTime.from(Instant.parse("1960-01-01T00:00:00Z")));
         assertEquals(0, await(agent.upload(empty, dir.resolve("empty2").toString(), io)));
+        Files.setLastModifiedTime(dir.resolve("empty2"), FileTime.from(Instant.parse("1960-01-01T00:00:00Z")));
         assertEquals(0, await(agent.download(dir.resolve("empty2").toString(), dir.resolve("empty3"), io)));
         assertEquals(0, Files.size(dir.resolve("empty3")));
         // An existing file is replaced.

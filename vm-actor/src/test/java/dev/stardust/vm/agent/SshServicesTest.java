@@ -16,6 +16,8 @@ import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributeView;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -33,6 +35,7 @@ class SshServicesTest {
     private static final byte CLOSE = 4;
     private static final byte READ = 5;
     private static final byte REALPATH = 16;
+    private static final byte STAT = 17;
     private static final byte RENAME = 18;
     private static final byte EXTENDED = (byte) 200;
 
@@ -183,5 +186,20 @@ class SshServicesTest {
         List<String> command = new ArrayList<>(List.of(agent.toString(), "--ssh", service, user));
         command.addAll(List.of(arguments));
         return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD);
+    }
+
+    @Test
+    void sftpClampsTimesThatItCannotExpress() throws Exception {
+        Path file = Files.createFile(directory.resolve("file"));
+        Files.getFileAttributeView(file, BasicFileAttributeView.class)
+                .setTimes(FileTime.fromMillis(-315_619_200_000L), FileTime.fromMillis(5_000_000_000_000L), null);
+        byte[] stat = request(STAT, file.toString());
+        byte[] packet = ByteBuffer.allocate(4 + stat.length)
+                .putInt(stat.length)
+                .put(stat)
+                .array();
+        String response = run("\0\0\0\5\1\0\0\0\3" + new String(packet, ISO_8859_1), "sftp")
+                .out();
+        assertTrue(response.endsWith("\377\377\377\377" + "\0\0\0\0"), response);
     }
 }
