@@ -12,6 +12,7 @@
 #include "resolver.h"
 #include "root.h"
 #include "selftest.h"
+#include "skeleton.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -159,9 +160,12 @@ static bool boot_own(char **arguments, char **variables) {
         return false;
     }
     take_name();
-    identity_claim_disk(false);
     const char *init = cmdline_word("stardust.init");
     bool other = init != NULL && *init == '/';
+    if (!other) {
+        skeleton_create("/");
+    }
+    identity_claim_disk(false);
     if (!other) {
         begin_system();
     } else if (persistent_is_wanted() || configures_resolved()) {

@@ -8,6 +8,7 @@
 #include "mounts.h"
 #include "resolver.h"
 #include "seccomp.h"
+#include "skeleton.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -61,6 +62,7 @@ bool container_begin(const char *options) {
     fcntl(CONTAINER_LISTENER, F_SETFD, FD_CLOEXEC);
     fcntl(CONTAINER_LISTENER, F_SETFL, O_NONBLOCK);
     console_use_socket();
+    skeleton_create("/");
     mounts_of_container();
     defaults_of_system();
     identity_claim_disk(false);

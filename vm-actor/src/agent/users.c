@@ -89,16 +89,16 @@ bool user_find(const char *text, struct user *user) {
         char *login = strdup(parts[0]);
         add_groups(user, login);
         free(login);
-    } else if (number(name, &id)) {
+    } else if (number(strcmp(name, "root") == 0 ? "0" : name, &id)) { /* An image may have no /etc/passwd. */
         user->uid = id;
-        user->home = strdup(id == 0 ? "/root" : "/");
+        user->home = strdup(id == 0 && access("/root", F_OK) == 0 ? "/root" : "/");
     } else {
         known = false;
     }
     if (known && group != NULL) {
         if (find("/etc/group", group, line, parts, 3) && number(parts[2], &id)) {
             user->gid = id;
-        } else if (number(group, &id)) {
+        } else if (number(strcmp(group, "root") == 0 ? "0" : group, &id)) {
             user->gid = id;
         } else {
             known = false;

@@ -60,8 +60,7 @@ static const char *shell_of(const struct user *user) {
 }
 
 static bool log_in(const char *typed, struct user *user) {
-    /* An image may have no /etc/passwd. */
-    if (!user_find(typed, user) && !(strcmp(typed, "root") == 0 && user_find("0", user))) {
+    if (!user_find(typed, user)) {
         fprintf(stderr, "there is no user %s. Log in as root, or as a user from the guest's /etc/passwd\n", typed);
         return false;
     }

@@ -20,7 +20,13 @@ import java.util.regex.Pattern;
 public final class LayerCommit {
     /** The guest agent writes these for each VM. */
     private static final List<String> AGENT_FILES = List.of(
-            "etc/hostname", "etc/hosts", "etc/hosts.stardust", "etc/resolv.conf", "etc/stardust-id", "run/secrets");
+            "etc/hostname",
+            "etc/hosts",
+            "etc/hosts.stardust",
+            "etc/mtab",
+            "etc/resolv.conf",
+            "etc/stardust-id",
+            "run/secrets");
 
     private static final List<String> MACHINE_IDS = List.of("etc/machine-id", "var/lib/dbus/machine-id");
     private static final String KEEP_IDENTITY = "etc/stardust/keep-identity";
