@@ -3,6 +3,7 @@ package dev.stardust.ops.vm;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -23,6 +24,7 @@ public record GuestGcService(Supplier<Member> node) {
         return member.catalog()
                 .shown()
                 .thenCompose(picture -> {
+                    requireCollectable(picture, vm);
                     int timeoutS = Objects.requireNonNullElse(
                             requestedS, policy(picture, vm).timeoutS());
                     picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
@@ -36,6 +38,15 @@ public record GuestGcService(Supplier<Member> node) {
                     response.reply().orThrow();
                     return response;
                 });
+    }
+
+    static void requireCollectable(Picture picture, String vm) {
+        picture.placed(vm);
+        ContainerRules.requireVm(
+                picture.vms().get(vm).spec(),
+                "collect garbage in",
+                "The memory that its programs free returns to the host at once. To trigger a program's own collector, use 'stardust exec "
+                        + vm + " COMMAND'");
     }
 
     private static GcPolicy policy(Picture picture, String vm) {

@@ -8,6 +8,7 @@ import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.MemoryRequest.Verb;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import java.time.Duration;
@@ -27,6 +28,7 @@ public record MemoryService(Supplier<Member> node) {
     static ResolvedSpec requirePersistent(Picture picture, String vm) {
         picture.placed(vm);
         ResolvedSpec spec = picture.vms().get(vm).spec();
+        ContainerRules.requireVm(spec, "use persistent memory in", "Keep its data on a volume, or run it as a VM");
         if (spec.extras().persistentMemory() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

@@ -121,8 +121,10 @@ record ChangeOperations(VmContext vm) {
             }
             vm.queue.finish(operation);
             if (busy.isEmpty() && !hasBalloon()) {
-                busy = "it has no balloon, and booted without hotplug. Run 'stardust restart " + vm.name
-                        + "', or create it with --balloon";
+                busy = vm.spec().linux() == null
+                        ? "it has no balloon, and only a guest from a Linux image can get one later. Create it with --balloon"
+                        : "it has no balloon, and booted without hotplug. Run 'stardust restart " + vm.name
+                                + "', or create it with --balloon";
             }
             reply.accept(busy.isEmpty() ? VmReply.done(vm.name) : vm.conflict(busy));
         }));

@@ -77,6 +77,18 @@ public final class ContainerRules {
         }
     }
 
+    /**
+     * Refuses an action that only VMs support. Call it before any check whose advice assumes a VM.
+     *
+     * @param action completes "cannot ... NAME"
+     */
+    public static void requireVm(ResolvedSpec spec, String action, String remedy) {
+        if (isContainer(spec)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "cannot " + action + " " + spec.name() + ": it is a container. " + remedy);
+        }
+    }
+
     /** Refuses to turn a VM into a container, or a container into a VM. */
     public static void requireSameRuntime(ResolvedSpec before, ResolvedSpec after) {
         if (isContainer(before) != isContainer(after)) {

@@ -78,6 +78,7 @@ public final class SizeEdits {
             String part,
             String unit) {
         if (index < 0 || index >= amounts.size()) {
+            ContainerRules.requireVm(vm, "choose a " + part + " of", "Omit --socket and --numa-node");
             throw invalid(
                     vm,
                     "it has no " + part + " " + index + ". "
@@ -100,6 +101,10 @@ public final class SizeEdits {
         Shape had = vm.extras().shape();
         int maxCpus = newMaxCpus == 0 ? had.maxCpus() : newMaxCpus;
         int maxMib = newMaxMemoryMib == 0 ? had.maxMemoryMib() : newMaxMemoryMib;
+        if (maxCpus + maxMib > 0) {
+            ContainerRules.requireVm(
+                    vm, "set the hotplug limits of", "Omit them, and set its limits with --cpus and --memory");
+        }
         if (vm.linux() == null && maxCpus + maxMib > 0) {
             throw invalid(vm, "only a VM that boots a Linux image has hotplug limits. Omit them");
         }
