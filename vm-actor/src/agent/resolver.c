@@ -206,6 +206,11 @@ void resolver_write_name(const char *name) {
     char line[HOST_NAME_MAX + 2];
     snprintf(line, sizeof line, "%s\n", name);
     put("/etc/hostname", O_TRUNC, line);
+    /* A guest without a network gets no later update, and must still resolve localhost. */
+    struct stat hosts;
+    if (stat(hosts_path, &hosts) < 0 || hosts.st_size == 0) {
+        write_hosts(true);
+    }
 }
 
 void resolver_rename(void) {

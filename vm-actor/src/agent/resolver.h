@@ -8,7 +8,7 @@
 void resolver_write(const struct address *address);
 /* Whether the agent configures systemd-resolved for that address, which needs /run to be mounted. */
 bool resolver_configures_resolved(const struct address *address);
-/* Writes /etc/hostname, if the root is writable. */
+/* Writes /etc/hostname, and an /etc/hosts that is missing or empty, if the root is writable. */
 void resolver_write_name(const char *name);
 /* Adds an entry for /etc/hosts. The address `host-gateway` means the default gateway. Returns false and sets errno on failure. */
 bool resolver_add_host(const char *name, const char *address);

@@ -24,6 +24,7 @@ class ScratchRootTest {
         Path main = Files.writeString(
                 build.resolve("main.c"),
                 """
+                #include "resolver.h"
                 #include "skeleton.h"
                 #include "users.h"
                 #include <stdio.h>
@@ -32,6 +33,7 @@ class ScratchRootTest {
                     struct user user;
                     if (chroot(".") < 0 || !user_find("root:root", &user)) return 1;
                     skeleton_create("/");
+                    resolver_write_name("box");
                     printf("%u:%u %s\\n", user.uid, user.gid, user.home);
                 }
                 """);
@@ -45,6 +47,7 @@ class ScratchRootTest {
                         "-o",
                         build + "/boot",
                         main.toString(),
+                        "src/agent/resolver.c",
                         "src/agent/skeleton.c",
                         "src/agent/users.c"));
     }
@@ -59,6 +62,7 @@ class ScratchRootTest {
     @Test
     void emptyRootGetsTheUsualFilesAndARootUser() throws IOException {
         assertEquals("0:0 /\netc drwxr-xr-x\netc/mtab lrwxrwxrwx\ntmp drwxrwxrwt", bootAfter("true"));
+        assertEquals("127.0.0.1 localhost\n::1 localhost\n", Files.readString(root.resolve("etc/hosts")));
     }
 
     @Test
