@@ -60,6 +60,7 @@ class ToolsTest {
         assertEquals("borg images", Tools.needs("bench", "store", "--only=tools", "--tools", "borg"));
         assertEquals(
                 "borg casync images linux mksquashfs qemu_img registry restic zstd", Tools.needs("bench", "store"));
+        assertEquals("", Tools.needs("bench", "vmm", "--parts", "queues"));
         assertEquals("lab", Tools.needs("bench", "vmm", "--parts", "boot"));
         assertEquals("", Tools.needs("soak", "hostile"));
     }

@@ -76,7 +76,8 @@ public final class VmmCommand implements Callable<Integer>, Need.Declared {
         return wanted().stream().flatMap(part -> switch (part) {
             case BOOT -> Stream.of(Need.LAB);
             case IO -> Stream.of(Need.LAB, Need.FIO, Need.IPERF3);
-            default -> Stream.of(Need.QEMU);
+            case START, MEMORY -> Stream.of(Need.QEMU);
+            case QUEUES -> Stream.empty();
         });
     }
 
