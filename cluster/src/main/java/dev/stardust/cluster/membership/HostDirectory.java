@@ -161,7 +161,8 @@ public final class HostDirectory implements HostVerdicts {
         }
     }
 
-    private static Optional<HostAddress> parse(Entry entry) {
+    /** Returns the address in a host's entry, or empty if it is invalid. Internal: not part of the supported API. */
+    public static Optional<HostAddress> parse(Entry entry) {
         try {
             JsonNode address = read(entry).path("address");
             return address.isMissingNode()

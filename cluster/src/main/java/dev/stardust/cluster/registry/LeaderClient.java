@@ -4,15 +4,14 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import org.apache.ratis.client.RaftClientRpc;
 import org.apache.ratis.grpc.GrpcFactory;
+import org.apache.ratis.grpc.client.GrpcClientRpc;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientReply;
@@ -43,7 +42,8 @@ final class LeaderClient {
     private final RaftServerSupervisor host;
     private final Lane lane;
     private final ClientId clientId = ClientId.randomId();
-    private final RaftClientRpc rpc;
+    private final GrpcClientRpc rpc;
+    private final PeerRedirects redirects = new PeerRedirects();
     private final Set<Call> open = ConcurrentHashMap.newKeySet();
     private final Map<RaftPeerId, Long> lastReset = new ConcurrentHashMap<>();
 
@@ -104,7 +104,7 @@ final class LeaderClient {
     private void addPeer(RaftPeerId id, RaftPeer suggested) {
         RaftPeer peer = host.peer(id).orElse(suggested);
         if (peer != null) {
-            rpc.addRaftPeers(List.of(peer));
+            redirects.apply(rpc.getProxies(), peer, host.addressOf(peer));
         }
     }
 

@@ -35,7 +35,7 @@ final class MajorityCheck {
                 .orElse(List.of());
         List<String> others = voters.stream()
                 .filter(peer -> !peer.getId().equals(host.selfId()))
-                .map(RaftPeer::getAddress)
+                .map(host::addressOf)
                 .toList();
         // No voters are known while the server restarts, which does not mean that they are unreachable.
         if (others.isEmpty()) {

@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -75,6 +76,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
             host.backUpMetaFiles();
             host.restartIfClosed(System.nanoTime());
             host.standOnlyAsVoter();
+            host.followAddresses();
         });
         // Not on the guard lane, which blocks on the same disk.
         lane.every(
@@ -271,6 +273,13 @@ public final class RaftRegistry implements Registry, AutoCloseable {
      */
     public boolean reachesMajority() {
         return majority.isReached();
+    }
+
+    /**
+     * Sets the source of the peers' current Raft addresses, which must not block. A peer without one is reached where it joined. Internal: not part of the supported API.
+     */
+    public void useAddresses(Function<String, Optional<String>> byPeerId) {
+        host.useAddresses(byPeerId);
     }
 
     /** Ids of the peers that vote, as far as this node knows. */

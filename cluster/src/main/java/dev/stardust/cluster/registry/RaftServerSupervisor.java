@@ -7,7 +7,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -19,6 +21,7 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerRpcWithProxy;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.ExitUtils;
 import org.apache.ratis.util.JavaUtils;
@@ -48,6 +51,8 @@ final class RaftServerSupervisor {
     private final Parameters parameters = new Parameters();
     private final RaftGroupId groupId;
     private volatile boolean left;
+    private volatile Function<String, Optional<String>> addresses = id -> Optional.empty();
+    private final PeerRedirects redirects = new PeerRedirects();
     private final LocalView view;
     private final StateCipher cipher;
     private final RegistryStateMachine.Renewals renewals;
@@ -315,6 +320,26 @@ final class RaftServerSupervisor {
 
     Optional<RaftPeer> peer(RaftPeerId id) {
         return division().map(d -> d.getRaftConf().getPeer(id, RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER));
+    }
+
+    void useAddresses(Function<String, Optional<String>> byPeerId) {
+        addresses = byPeerId;
+    }
+
+    /** Returns a peer's current address. The Raft configuration has the address at which the peer joined. */
+    String addressOf(RaftPeer peer) {
+        return addresses.apply(peer.getId().toString()).orElse(peer.getAddress());
+    }
+
+    /** Reconnects the server to the peers whose addresses have changed. Call every second. */
+    void followAddresses() {
+        division().ifPresent(running -> {
+            var rpc = (RaftServerRpcWithProxy<?, ?>) running.getRaftServer().getServerRpc();
+            Stream.of(RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
+                    .flatMap(role -> running.getRaftConf().getAllPeers(role).stream())
+                    .filter(peer -> !peer.getId().equals(selfId()))
+                    .forEach(peer -> redirects.apply(rpc.getProxies(), peer, addressOf(peer)));
+        });
     }
 
     Optional<RaftConfiguration> configuration() {

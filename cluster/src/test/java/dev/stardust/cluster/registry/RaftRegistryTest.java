@@ -15,6 +15,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -642,5 +644,21 @@ class RaftRegistryTest {
                         .map(Entry::modRevision)
                         .distinct()
                         .count());
+    }
+
+    @Test
+    void twoVotersContinueAtNewAddresses() throws Exception {
+        get(peers.cluster(2).get(1).commit(TestPeers.put("kept", "1")));
+        get(peers.running.get("n2").current());
+        List<String> ids = List.of("n1", "n2");
+        ids.forEach(peers::stop);
+        Map<String, String> moved = Map.of("n1", peers.move("n1"), "n2", peers.move("n2"));
+        for (String id : ids) {
+            peers.start(peers.joining(id).existing()).useAddresses(peer -> Optional.of(moved.get(peer)));
+        }
+        for (RaftRegistry peer : peers.running.values()) {
+            get(peer.commit(TestPeers.put("later", "2")));
+            assertEquals(List.of("1"), values(get(peer.current()).under("kept")));
+        }
     }
 }

@@ -44,6 +44,12 @@ final class TestPeers implements AutoCloseable {
         return known;
     }
 
+    /** Gives a stopped peer another port. */
+    String move(String id) throws IOException {
+        addresses.remove(id);
+        return address(id);
+    }
+
     private RaftSettings tuned(RaftSettings settings) {
         return settings.withTimes(deadlineMs, 500).withSnapshotThreshold(snapshotThreshold);
     }

@@ -66,7 +66,7 @@ public final class CliException extends RuntimeException {
     }
 
     /** Whether the node was unreachable or the connection broke. */
-    boolean isConnectionFailure() {
+    public boolean isConnectionFailure() {
         return getCause() instanceof IOException;
     }
 

@@ -28,6 +28,7 @@ import picocli.CommandLine.Parameters;
             ClusterAdminCommands.Backup.class,
             BucketCommands.BackupGroup.class,
             BucketCommands.BucketGroup.class,
+            ReconnectCommand.class,
             ClusterAdminCommands.Recover.class,
             ClusterAdminCommands.Restore.class,
             EncryptionCommands.Encrypt.class,

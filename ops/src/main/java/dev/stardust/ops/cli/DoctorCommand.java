@@ -205,10 +205,7 @@ final class DoctorCommand implements Callable<Integer> {
         try {
             checkCluster(options, client, self);
         } catch (CliException e) {
-            add(
-                    "",
-                    Finding.error(
-                            "quorum", e.getMessage(), ClusterChecks.noMajority().fix()));
+            add("", Finding.error("quorum", e.getMessage(), "stardust up  # on each stopped host"));
         }
         return true;
     }

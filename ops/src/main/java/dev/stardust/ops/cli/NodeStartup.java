@@ -3,11 +3,14 @@ package dev.stardust.ops.cli;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.NodeConfig;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -49,16 +52,22 @@ final class NodeStartup {
         }
         if (!wanted.address().equals(current.address())) {
             Optional<String> known = node.addressKnownToPeers();
-            if (known.isPresent() && !known.get().equals(wanted.address())) {
+            if (known.isPresent() && isLoopback(known.get()) != isLoopback(wanted.address())) {
                 throw cannotMove(wanted, known.get());
             }
             BackgroundNode.requireAddress(wanted);
             // A node whose former address is gone cannot be asked.
             if (known.isEmpty()
                     && node.isInCluster()
+                    && current.addressProblem().isEmpty()
                     && (node.isRunning() || current.unavailablePorts().isEmpty())) {
                 prepareMove(wanted);
             }
+            known.filter(former -> !former.equals(wanted.address()))
+                    .ifPresent(former ->
+                            progress.accept("Changing the node's address from " + former + " to " + wanted.address()));
+        } else if (wanted.addressProblem().isPresent()) {
+            BackgroundNode.requireAddress(wanted); // A node that still runs would never respond.
         }
         if (!wanted.equals(current) && node.isRunning()) {
             progress.accept("Stopping the node to change its options. Its VMs keep running.");
@@ -100,11 +109,20 @@ final class NodeStartup {
         }
     }
 
+    private static boolean isLoopback(String address) {
+        try {
+            return InetAddress.getByName(NodeAddressFile.options(address).get("bind"))
+                    .isLoopbackAddress();
+        } catch (UnknownHostException e) {
+            return false;
+        }
+    }
+
     private static CliException cannotMove(NodeConfig wanted, String known) {
         return new CliException(
                 CliException.CONFLICT,
                 "cannot move the node to " + wanted.address() + ": the other hosts of its cluster know it as " + known
-                        + ". Omit --bind and --port-base, or remove the other hosts with 'stardust node leave' first");
+                        + ", and hosts on loopback and on a network cannot reach each other. Omit --bind, or remove the other hosts with 'stardust node leave' first");
     }
 
     /** Waits while the node creates a cluster, and returns whether it has become a member. */
@@ -113,7 +131,7 @@ final class NodeStartup {
     }
 
     private Nodes.Self await() throws IOException {
-        return await(NodeStartup::waitsForMajority);
+        return await(client -> whyWaiting(client).isPresent());
     }
 
     private Nodes.Self await(Predicate<ApiClient> staysStarting) throws IOException {
@@ -144,12 +162,13 @@ final class NodeStartup {
                 "the node is not ready after " + TIMEOUT_S + " s. For its log, run: " + node.logCommand());
     }
 
-    private static boolean waitsForMajority(ApiClient client) {
+    /** Returns the node's explanation if it waits for a majority. */
+    static Optional<String> whyWaiting(ApiClient client) {
         try {
             client.ask(Nodes.HOSTS, null);
-            return false;
+            return Optional.empty();
         } catch (CliException e) {
-            return e.is(ErrorDetail.Kind.NO_MAJORITY);
+            return e.is(ErrorDetail.Kind.NO_MAJORITY) ? Optional.of(e.getMessage()) : Optional.empty();
         }
     }
 }

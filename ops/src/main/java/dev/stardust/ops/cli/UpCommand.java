@@ -86,6 +86,12 @@ final class UpCommand implements Callable<Integer> {
                 print(
                         "Node " + self.name()
                                 + " is running, and waits for a majority of its cluster. Run 'stardust up' on the other hosts.");
+                String address = self.address();
+                if (node.addressKnownToPeers()
+                        .filter(known -> !known.equals(address))
+                        .isPresent()) {
+                    NodeStartup.whyWaiting(client()).ifPresent(why -> print("Note: " + why));
+                }
                 return 0;
             }
             if (target == null && !noImage) {

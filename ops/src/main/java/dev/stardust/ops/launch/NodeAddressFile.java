@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 
 /** The file in which a node records the address of its API, so that commands on its machine find it. */
 public final class NodeAddressFile {
@@ -16,17 +17,27 @@ public final class NodeAddressFile {
 
     public static void write(Path data, String address) throws IOException {
         if (!read(data).equals(address)) {
-            DurableFiles.replace(data.resolve(NAME), (address + "\n").getBytes(StandardCharsets.UTF_8));
+            replace(data, address);
         }
+    }
+
+    /** Writes the file even for the default address. */
+    public static void replace(Path directory, String address) throws IOException {
+        DurableFiles.replace(directory.resolve(NAME), (address + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     /** Returns the HOST:PORT on which the node last listened, or {@link #DEFAULT} if that is unknown. */
     public static String read(Path data) {
+        return find(data).orElse(DEFAULT);
+    }
+
+    /** Returns empty if the directory has no valid file. */
+    public static Optional<String> find(Path directory) {
         try {
-            String address = Files.readString(data.resolve(NAME)).strip();
-            return address.matches("[\\w.:\\[\\]-]+:[0-9]{1,5}") ? address : DEFAULT;
+            String address = Files.readString(directory.resolve(NAME)).strip();
+            return address.matches("[\\w.:\\[\\]-]+:[0-9]{1,5}") ? Optional.of(address) : Optional.empty();
         } catch (IOException e) {
-            return DEFAULT;
+            return Optional.empty();
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -13,6 +14,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ShutdownEntry;
 import java.io.IOException;
 import java.time.Duration;
@@ -77,8 +79,13 @@ final class HostLease {
         String bootId = UUID.randomUUID().toString();
         long ttlMs = ClusterSetting.leaseLength(registry.now()).ttlMs();
         validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(ttlMs);
-        List<Op> register = new ArrayList<>(
-                ShutdownEntry.end(Components.await("reading the cluster state", catalog.current()), hostId));
+        Picture picture = Components.await("reading the cluster state", catalog.current());
+        List<Op> register = new ArrayList<>(ShutdownEntry.end(picture, hostId));
+        // Pekko admits no member while the one at the former address is unreachable and not known to be dead.
+        picture.find(Kind.HOSTS, hostId)
+                .filter(former -> !former.address().equals(entry.address()))
+                .ifPresent(former -> register.add(new Op.Put(
+                        HostDirectory.FORMER + hostId + "/" + former.address().raft(), Kind.HOSTS.write(former))));
         register.addAll(List.of(
                 Kind.HOSTS.put(hostId, entry),
                 Kind.STOPPED.delete(hostId),

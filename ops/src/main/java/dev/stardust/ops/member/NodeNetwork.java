@@ -5,6 +5,7 @@ import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 
 /** Opens the guest networks of a node. Internal: not part of the supported API. */
@@ -17,7 +18,7 @@ public final class NodeNetwork {
      * @param passt whether new guests use passt instead of the bridge
      */
     public static HostNetwork open(String hostId, Path data, int portBase, boolean passt) throws IOException {
-        String bridge = HostProbes.bridge(portBase);
+        String bridge = bridge(data, portBase);
         return new HostNetwork(
                 new NetworkSettings(
                         hostId,
@@ -28,5 +29,14 @@ public final class NodeNetwork {
                         null,
                         true),
                 new ProcessRunner());
+    }
+
+    /** Returns the name of the NAT bridge. Guests stay on their bridge when the port base changes. */
+    public static String bridge(Path data, int portBase) {
+        try {
+            return NetworkSettings.bridgeInUse(DataLayout.networkState(data)).orElse(HostProbes.bridge(portBase));
+        } catch (UncheckedIOException unreadable) {
+            return HostProbes.bridge(portBase); // Opening the network reports the damage.
+        }
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.ops.member;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.registry.StoredPeers;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,7 +13,7 @@ import java.util.Optional;
 /**
  * A node's place in its cluster, read from its data directory. Needs neither a running node nor a quorum.
  *
- * @param address the HOST:PORT of the API that corresponds to the node's address in the Raft log
+ * @param address the HOST:PORT of the API at which the node was last a member
  */
 public record StoredMembership(String address, boolean hasPeers) {
     /** Returns empty if the node is in no cluster, or if its files are unreadable. */
@@ -26,7 +27,9 @@ public record StoredMembership(String address, boolean hasPeers) {
                     self.cluster().isEmpty() ? Map.of() : StoredPeers.read(self.raftFolder(data), self.group());
             return Optional.ofNullable(peers.get(self.peerId()))
                     .filter(raft -> raft.matches(".+:[0-9]{1,5}"))
-                    .map(raft -> new StoredMembership(apiAddress(raft), peers.size() > 1));
+                    .map(raft -> new StoredMembership(
+                            NodeAddressFile.find(self.raftFolder(data)).orElseGet(() -> apiAddress(raft)),
+                            peers.size() > 1));
         } catch (IOException e) {
             return Optional.empty(); // The node reports or repairs damaged files when it starts.
         }

@@ -73,13 +73,17 @@ final class ClusterRecovery implements AutoCloseable {
 
     private Void poll() throws IOException {
         Member member = session.currentMember().orElse(null);
-        Picture picture = member != null ? member.catalog().now() : Picture.of(session.state());
-        Map<String, String> missed = peers.others(picture);
-        if (member != null && !member.isCutOff()) {
-            missed.keySet().removeAll(picture.living());
+        Map<String, String> missed = peers.others();
+        boolean hasQuorum = member != null && !member.isCutOff();
+        if (hasQuorum) {
+            missed.keySet().removeAll(member.catalog().now().living());
+        }
+        List<Peers.Peer> responding = peers.responding(missed);
+        if (!responding.isEmpty() || !hasQuorum) {
+            new AddressExchange(session, keys).compareWith(responding);
         }
         try {
-            for (Peers.Peer peer : peers.responding(missed)) {
+            for (Peers.Peer peer : responding) {
                 if (follow(peer.address(), peer.standing())) {
                     return null;
                 }
@@ -112,6 +116,8 @@ final class ClusterRecovery implements AutoCloseable {
             return false;
         }
         LOG.warn("the cluster was recovered: this node is joining the new cluster state at {}", address);
+        // A restored state may have a former address of this host.
+        new AddressExchange(session, keys).compareWith(List.of(new Peers.Peer(standing.host(), address, standing)));
         session.join(session.identity().inGeneration(standing.generation()), JoinClient.at(keys.client(address)));
         announced = null;
         return true;
@@ -142,7 +148,8 @@ final class ClusterRecovery implements AutoCloseable {
                         ? null
                         : JoinToken.of(keys.authority(), Instant.EPOCH).authority(),
                 keys.serial(),
-                keys.admitted.list().orElse(null));
+                keys.admitted.list().orElse(null),
+                asker.isEmpty() ? null : new AddressExchange(session, keys).known());
     }
 
     Clusters.Backup backup() {
@@ -177,7 +184,6 @@ final class ClusterRecovery implements AutoCloseable {
             return;
         }
         Identity self = session.identity();
-        LOG.info("the address of this node has changed to {}:{}", settings.bind(), settings.portBase());
         recreateCluster(
                 self.inGeneration(nextGeneration(self.generation(), List.of(), Instant.now())),
                 last -> StateEntries.of(StateEntries.of(last).backup(self.cluster()))
@@ -211,7 +217,7 @@ final class ClusterRecovery implements AutoCloseable {
                     "cannot restore the backup: it belongs to cluster " + source.cluster()
                             + ", whose chunks this node does not have. Restore it on a host of that cluster");
         }
-        Map<String, String> others = peers.others(Picture.of(session.state()));
+        Map<String, String> others = peers.others();
         boolean knowsBetter = isLater(session.state().revision(), self.generation(), source);
         StateEntries saved = entriesOf(source);
         Picture savedPicture = saved.picture();

@@ -14,10 +14,12 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.MasterKeySource;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.Kind;
@@ -58,6 +60,11 @@ final class ClusterSession implements AutoCloseable {
     private volatile CompletableFuture<Void> memberStarted = new CompletableFuture<>();
     private volatile boolean waitingForQuorum;
     private volatile boolean closed;
+    private final AddressBook addresses = new AddressBook(this::state);
+    /** The address at which the node was last a member, until it has rejoined at another one; otherwise null. */
+    private volatile String formerAddress;
+    /** What the other nodes' responses show about why this node cannot rejoin, or null. */
+    private volatile String obstacle;
 
     /**
      * The credentials that the Raft store was opened with. The node may reach the next TLS stage before its other
@@ -70,6 +77,43 @@ final class ClusterSession implements AutoCloseable {
         this.keys = keys;
         this.identity = identity;
         this.launcher = launcher;
+        formerAddress = StoredMembership.read(settings.data())
+                .map(StoredMembership::address)
+                .filter(stored -> !stored.equals(AddressBook.api(address())))
+                .orElse(null);
+        if (formerAddress != null) {
+            LOG.warn("this host's {}", addressChange(formerAddress));
+        }
+    }
+
+    AddressBook addresses() {
+        return addresses;
+    }
+
+    Optional<String> formerAddress() {
+        return Optional.ofNullable(formerAddress);
+    }
+
+    private String addressChange(String former) {
+        return "address has changed from " + former + " to " + AddressBook.api(address());
+    }
+
+    /** @param why sentences with the cause and its remedy, or null if no cause is known */
+    void waitsBecause(String why) {
+        obstacle = why;
+    }
+
+    /** Suggests a recovery only if nothing indicates that the voters still exist. */
+    private String waitingText() {
+        Optional<String> known = Optional.ofNullable(obstacle);
+        return "this node is waiting for a majority of the voters"
+                + formerAddress()
+                        .map(
+                                former -> ", and its " + addressChange(former) + ". "
+                                        + known.orElse(
+                                                "Start the other nodes. If their addresses have changed too, run 'stardust cluster reconnect HOST:PORT...' with the new ones"))
+                        .or(() -> known.map(why -> ". " + why))
+                        .orElse(": start their nodes, or run 'stardust cluster recover' if they are permanently lost");
     }
 
     Identity identity() {
@@ -149,11 +193,7 @@ final class ClusterSession implements AutoCloseable {
 
     private ClusterException notAMember() {
         if (waitingForQuorum && !identity.cluster().isEmpty()) {
-            return ClusterException.detailed(
-                    ErrorCode.REFUSED,
-                    "this node is waiting for a majority of the voters: start their nodes, or run 'stardust"
-                            + " cluster recover' if they are permanently lost",
-                    ErrorDetail.Kind.NO_MAJORITY.detail());
+            return ClusterException.detailed(ErrorCode.REFUSED, waitingText(), ErrorDetail.Kind.NO_MAJORITY.detail());
         }
         return new ClusterException(
                 ErrorCode.REFUSED,
@@ -174,8 +214,7 @@ final class ClusterSession implements AutoCloseable {
             if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
-            LOG.warn("this node is waiting for a majority of the voters; run 'stardust cluster recover' if they"
-                    + " are permanently lost");
+            LOG.warn("{}", waitingText());
             waitForMajority();
         }
     }
@@ -337,6 +376,7 @@ final class ClusterSession implements AutoCloseable {
         RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
         credentials = keys.credentials();
         registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials, hostKeys(as.cluster()));
+        registry.useAddresses(peer -> addresses.find(peer).map(HostAddress::raft));
         return registry;
     }
 
@@ -347,6 +387,12 @@ final class ClusterSession implements AutoCloseable {
             registry = member == null ? null : open; // A member that fails to start has closed the store.
         }
         KeyEntries.id(open.now()).ifPresent(hostKeys()::repairMark);
+        obstacle = null;
+        if (formerAddress != null) {
+            NodeAddressFile.replace(identity.raftFolder(settings.data()), AddressBook.api(address()));
+            member.keepers().events().add("host", settings.name(), "its " + addressChange(formerAddress));
+            formerAddress = null;
+        }
         var unused = member.left().thenRun(() -> left.complete(null));
         memberStarted.complete(null);
         LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());

@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -16,6 +17,7 @@ import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StartSpace;
 import dev.stardust.ops.metrics.NodeMetrics;
+import dev.stardust.ops.setup.NodeConfig;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -32,6 +34,8 @@ public final class NodeMain {
 
     /** The delay before the exit, so that the client of {@code node leave} receives its response. */
     private static final long LAST_RESPONSE_MS = 3_000;
+
+    private static final long ADDRESS_CHECK_MS = 60_000;
 
     /** Set when shutdown begins. Later failures are caused by the shutdown and are not reported. */
     private static volatile boolean shuttingDown;
@@ -72,6 +76,11 @@ public final class NodeMain {
         NodeMetrics metrics = service.createMetrics();
         Measurements.sendTo(metrics);
         ApiServer api = new ApiServer(service.routes(), service.door(), metrics);
+        NodeConfig config = new NodeConfig(settings);
+        config.addressProblem().ifPresent(problem -> {
+            throw new ClusterException(ErrorCode.REFUSED, problem);
+        });
+        watchAddress(config);
         api.start(settings.bind(), settings.portBase());
         NodeAddressFile.write(settings.data(), settings.bind() + ":" + settings.portBase());
         ShutdownHook.add("node-end", () -> {
@@ -91,5 +100,13 @@ public final class NodeMain {
         LOG.info("node {} has left its cluster", identity.hostId());
         Thread.sleep(LAST_RESPONSE_MS);
         System.exit(0);
+    }
+
+    /** A socket reports no error when its address is taken away, for example by DHCP. */
+    private static void watchAddress(NodeConfig config) {
+        Background.shared()
+                .lane("address")
+                .every(ADDRESS_CHECK_MS, "checking the node's address", () -> config.addressProblem()
+                        .ifPresent(problem -> LOG.warn("{}", problem)));
     }
 }

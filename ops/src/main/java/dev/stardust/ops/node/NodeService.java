@@ -118,6 +118,13 @@ final class NodeService implements AutoCloseable {
                         Clusters.STANDING,
                         call -> CompletableFuture.completedStage(recoveries.status(
                                 call.all("host").stream().findFirst().orElse(""))))
+                .on(
+                        Clusters.RECONNECT,
+                        call -> jobs.run(() -> {
+                            requireCluster();
+                            return new AddressExchange(session, keys)
+                                    .reconnect(call.body().member());
+                        }))
                 .on(Clusters.BACKUP, call -> jobs.run(recoveries::backup))
                 .on(Clusters.RECOVER, call -> jobs.run(() -> recoveries.recover(call.body(), true)))
                 .on(

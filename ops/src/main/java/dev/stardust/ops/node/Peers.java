@@ -37,6 +37,13 @@ record Peers(ClusterSession seat, NodeKeys keys) {
         return all;
     }
 
+    /** Like {@link #others(Picture)} for this node's cluster state, with the new addresses that are not registered yet. */
+    Map<String, String> others() {
+        Map<String, String> all = seat.addresses().all();
+        all.remove(seat.identity().hostId());
+        return all;
+    }
+
     /** Returns the hosts that respond to this node's usual client. */
     List<Peer> responding(Map<String, String> hosts) {
         return responding(hosts, keys::client);

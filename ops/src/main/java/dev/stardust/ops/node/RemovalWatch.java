@@ -2,12 +2,11 @@ package dev.stardust.ops.node;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 
 /**
  * Asks the other hosts, while a node starts, whether it was removed from the cluster. Its own copy of the cluster state
- * never receives the removal, so the node would otherwise retry forever.
+ * never receives the removal, so the node would otherwise retry forever. The same responses show which addresses have changed.
  */
 final class RemovalWatch implements AutoCloseable {
     private static final long POLL_MS = 300;
@@ -23,11 +22,13 @@ final class RemovalWatch implements AutoCloseable {
     }
 
     private void poll() {
-        List<Peers.Peer> answering = peers.responding(peers.others(Picture.of(session.state())));
+        List<Peers.Peer> answering = peers.responding(peers.others());
         if (answering.stream().anyMatch(peer -> peer.standing().removed())) {
             session.handleRemoval();
             close();
-        } else if (answering.stream().anyMatch(peer -> peer.standing().member())) {
+        } else if (new AddressExchange(session, peers.keys()).compareWith(answering)
+                && session.formerAddress().isEmpty()
+                && answering.stream().anyMatch(peer -> peer.standing().member())) {
             close();
         }
     }

@@ -97,6 +97,14 @@ public final class Clusters {
             .withoutQuorum()
             .withoutGcHold();
 
+    public static final Operation<Nodes.Join, Named> RECONNECT = Operation.post(
+                    "/cluster/reconnect",
+                    Nodes.Join.class,
+                    Named.class,
+                    "Make this node use a host's new address, and return the name of the host that responds there.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Named> RESET_KEY = Operation.post(
                     "/cluster/key/reset",
                     Void.class,
@@ -196,6 +204,7 @@ public final class Clusters {
      * @param authority the SHA-256 of the CA's certificate, as join tokens have it; missing without TLS
      * @param credentials the serial number of the node's root token and CA; 0 until they are rotated
      * @param admitted missing unless host keys are required
+     * @param addresses the API addresses that the node uses, by host id; only with {@code ?host}
      */
     public record Standing(
             String host,
@@ -207,7 +216,23 @@ public final class Clusters {
             @OneOf(constants = TlsStage.class) String tls,
             String authority,
             long credentials,
-            Admitted admitted) {
+            Admitted admitted,
+            Map<String, String> addresses) {
+        /** Creates the response of a version whose hosts cannot change their addresses. */
+        public Standing(
+                String host,
+                String cluster,
+                long generation,
+                long revision,
+                boolean member,
+                boolean removed,
+                String tls,
+                String authority,
+                long credentials,
+                Admitted admitted) {
+            this(host, cluster, generation, revision, member, removed, tls, authority, credentials, admitted, null);
+        }
+
         /** Creates the response of a version without host keys. */
         public Standing(
                 String host,

@@ -127,7 +127,7 @@ public final class BackgroundNode {
         return NodeConfig.parse(options, running.map(RunningNode::environment).orElse(environment));
     }
 
-    /** A member must keep its address, even if it got that address from flags of {@code node start}. */
+    /** A member keeps its address, even if it got that address from flags of {@code node start}. */
     private Map<String, String> lastAddress() throws IOException {
         String last = NodeAddressFile.read(data);
         boolean configured = !NodeConfig.parse(Map.of("data", data.toString()), environment)
@@ -188,15 +188,14 @@ public final class BackgroundNode {
 
     /** Fails unless a node can listen as configured. */
     public static void requireAddress(NodeConfig config) throws IOException {
-        if (!config.hasAddress()) {
-            throw new IOException(
-                    "cannot listen on " + config.address()
-                            + ": this machine does not have that address. Pass --bind auto, or an address from 'ip -brief address'");
+        Optional<String> problem = config.addressProblem();
+        if (problem.isPresent()) {
+            throw new IOException(problem.get());
         }
         List<String> busy = config.unavailablePorts();
         if (!busy.isEmpty()) {
             throw new IOException("cannot start the node: port " + String.join(", ", busy)
-                    + " is in use or reserved. Stop the program that 'ss -lntup' shows there. If the cluster has no other hosts, you can instead add --port-base "
+                    + " is in use or reserved. Stop the program that 'ss -lntup' shows there, or add --port-base "
                     + FreePorts.findBase(1));
         }
     }

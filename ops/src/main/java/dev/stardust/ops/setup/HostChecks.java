@@ -10,8 +10,8 @@ import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.member.HostProbes;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.NodeNetwork;
 import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.actor.Hypervisors;
@@ -83,7 +83,7 @@ public final class HostChecks {
     public static List<Finding> outsideNode(NodeConfig config, boolean stopped) throws IOException {
         HostChecks checks = new HostChecks(config.settings(), HostChecks::output);
         List<Finding> findings = checks.all(probe(config.settings()), Optional.empty());
-        if (stopped) {
+        if (stopped || !config.hasAddress()) {
             findings.add(checks.ports());
         }
         return findings;
@@ -195,17 +195,11 @@ public final class HostChecks {
     }
 
     Finding ports() {
-        boolean hasPeers = StoredMembership.read(settings.data())
-                .filter(StoredMembership::hasPeers)
-                .isPresent();
         if (!config.hasAddress()) {
             return Finding.error(
                     "ports",
                     "this machine does not have the node's address " + settings.bind(),
-                    hasPeers
-                            ? "sudo ip address add " + settings.bind()
-                                    + "/PREFIX dev INTERFACE  # the other hosts use this address"
-                            : stardust("up") + " --bind auto");
+                    stardust("up") + " --bind auto");
         }
         List<String> busy = config.unavailablePorts();
         return busy.isEmpty()
@@ -213,9 +207,7 @@ public final class HostChecks {
                 : Finding.error(
                         "ports",
                         "in use or reserved: " + String.join(", ", busy),
-                        hasPeers
-                                ? "sudo ss -lntup  # stop the program on these ports; the other hosts use them"
-                                : stardust("up") + " --port-base " + FreePorts.findBase(1));
+                        stardust("up") + " --port-base " + FreePorts.findBase(1));
     }
 
     /** @param bridged whether guest traffic passes the firewall's rules for a bridge */
@@ -235,7 +227,7 @@ public final class HostChecks {
                     .ifPresent(problems::add);
         }
         if (bridged) {
-            FirewallCheck.natProblem(HostProbes.bridge(settings.portBase()), rules)
+            FirewallCheck.natProblem(NodeNetwork.bridge(settings.data(), settings.portBase()), rules)
                     .ifPresent(problems::add);
         }
         List<Finding> findings = problems.stream()

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** The effective settings of a node, for code that runs outside the node's process. */
 public record NodeConfig(Settings settings) {
@@ -59,6 +60,15 @@ public record NodeConfig(Settings settings) {
             }
         }
         return unavailable;
+    }
+
+    /** Returns the error and its remedy if this machine does not have the node's address. */
+    public Optional<String> addressProblem() {
+        return hasAddress()
+                ? Optional.empty()
+                : Optional.of(
+                        "cannot listen on " + address()
+                                + ": this machine does not have that address. If its address has changed, run 'stardust up --bind auto', or pass an address from 'ip -brief address'. The node keeps its data");
     }
 
     /** Whether this machine has the address that the node binds to. */

@@ -1,6 +1,7 @@
 package dev.stardust.vm.network;
 
 import java.nio.file.Path;
+import java.util.Optional;
 
 /**
  * A node's settings for guest networking.
@@ -28,5 +29,12 @@ public record NetworkSettings(
             throw new IllegalArgumentException(
                     "the subnet " + subnet + " must have a prefix of " + MIN_PREFIX + " to " + MAX_PREFIX + " bits");
         }
+    }
+
+    /** Returns the NAT bridge of the guests in a state file. Internal: not part of the supported API. */
+    public static Optional<String> bridgeInUse(Path stateFile) {
+        return NetworkState.read(stateFile).behindNat().stream()
+                .map(GuestNic::bridge)
+                .findFirst();
     }
 }
