@@ -16,6 +16,7 @@ import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.container.host.ContainerSupport;
+import dev.stardust.vm.network.ConnectionLimits;
 import dev.stardust.vm.network.firewall.FirewallCheck;
 import dev.stardust.vm.qemu.Programs;
 import dev.stardust.vm.qemu.QemuSupport;
@@ -108,6 +109,9 @@ public final class HostChecks {
         findings.add(noContainers.orElseGet(this::containerLimits));
         findings.add(
                 RuntimeChecks.network(nat, found.kvm().usable(), found.kvm().linux()));
+        if (bridge && nat.isEmpty()) {
+            connectionLimits().ifPresent(findings::add);
+        }
         findings.add(runtime.imageTools(program -> !Tool.ofSystem(program).equals(program)));
         findings.addAll(new DataChecks(config).all());
         findings.addAll(firewall(bridge && (found.kvm().linux() || noContainers.isEmpty())));
@@ -192,6 +196,16 @@ public final class HostChecks {
                                 text.replaceFirst("^warning: ([^.]*).*", "$1"),
                                 "echo +cpu +memory +pids | sudo tee /sys/fs/cgroup/cgroup.subtree_control  # with cgroup v1, mount them; then restart the node"))
                 .orElseGet(() -> Finding.ok("containers", "systemd-nspawn and the cgroup controllers are available"));
+    }
+
+    /** Returns nothing if the kernel supports the limits. */
+    Optional<Finding> connectionLimits() {
+        return programs.apply(ConnectionLimits.check()).isPresent()
+                ? Optional.empty()
+                : Optional.of(Finding.warning(
+                        "network",
+                        "the kernel lacks a module for connection limits, so one guest can fill the host's connection-tracking table",
+                        ConnectionLimits.MODPROBE + " && " + stardust("down") + " && " + stardust("up")));
     }
 
     Finding ports() {

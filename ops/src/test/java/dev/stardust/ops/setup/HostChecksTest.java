@@ -170,4 +170,14 @@ class HostChecksTest {
         Files.writeString(data.resolve("authority.key"), "damaged");
         expect("error", "scp", checks.certificates(now));
     }
+
+    @Test
+    void kernelWithoutConnectionLimitsGetsAWarning() throws IOException {
+        expect(
+                "warning",
+                "modprobe -a nft_connlimit",
+                checks(Map.of()).connectionLimits().orElseThrow());
+        programs.put("nft", "");
+        assertEquals(Optional.empty(), checks(Map.of()).connectionLimits());
+    }
 }

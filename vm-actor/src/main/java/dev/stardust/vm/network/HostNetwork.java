@@ -103,6 +103,7 @@ public final class HostNetwork implements AutoCloseable {
         try {
             if (!state.behindNat().isEmpty() && !nat.hasRules()) {
                 nat.installRules(Subnet.parse(state.subnet()), state.behindNat());
+                nat.limitConnections();
                 LOG.warn("restored this node's NAT firewall rules, which had been deleted, for example by 'nft flush"
                         + " ruleset'");
             }
@@ -282,7 +283,7 @@ public final class HostNetwork implements AutoCloseable {
                 List.of("ip", "-batch", "-"),
                 (spareTaps.remove(nic.tap()) ? "" : add) + "link set dev "
                         + nic.tap() + " address " + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge()
-                        + " up\n");
+                        + (nic.behindNat() ? " group " + ConnectionLimits.TAP_GROUP : "") + " up\n");
     }
 
     /** Creates the taps that sleeping VMs have lost in a reboot of the host. */

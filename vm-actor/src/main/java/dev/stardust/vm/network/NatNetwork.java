@@ -65,6 +65,12 @@ final class NatNetwork {
             runner.run("sysctl", "-q", "-w", FORWARDING + "=1");
         }
         update(subnet, nics, true);
+        limitConnections();
+    }
+
+    /** Call it after {@link #installRules}, which makes the kernel load connection tracking. */
+    void limitConnections() {
+        ConnectionLimits.ofBridge(settings.bridge()).install(runner);
     }
 
     /**
@@ -113,6 +119,7 @@ final class NatNetwork {
         List<Runnable> steps = new ArrayList<>();
         steps.add(dnsmasq::stop);
         steps.add(() -> runner.run(List.of("nft", "-f", "-"), NatRules.remove(bridge)));
+        steps.add(() -> ConnectionLimits.ofBridge(bridge).remove(runner));
         if (present) {
             // If the bridge is gone, as after a reboot, the current forwarding setting is not ours to restore.
             if (!forwardingBefore.equals("1")) {

@@ -4,6 +4,7 @@ import static dev.stardust.vm.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.network.ConnectionLimits;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.NetworkNamespace;
 import dev.stardust.vm.network.PortForward;
@@ -144,6 +145,9 @@ final class Router {
     void apply(RouterPlan plan, Collection<PortForward> published, Set<String> livingHosts) throws IOException {
         NftTable wanted = RouterRules.of(plan);
         Links.nft(namespace, wanted.changeFrom(table == null ? existingTable() : table));
+        if (table == null) {
+            ConnectionLimits.ofInterfaces(RouterNames.PORTS).install(namespace);
+        }
         table = wanted;
         uplink.apply(plan, published, livingHosts);
         services.apply(plan);
@@ -156,7 +160,8 @@ final class Router {
         for (JsonNode item : Links.json(namespace, "nft", "--json", "--terse", "list", "ruleset")
                 .path("nftables")) {
             NFT_KINDS.stream()
-                    .filter(item::has)
+                    .filter(kind -> NftTable.NAME.equals(
+                            "ip " + item.path(kind).path("table").asText()))
                     .forEach(kind -> keys.add(
                             new NftTable.Key(kind, item.path(kind).path("name").asText())));
         }

@@ -28,6 +28,9 @@ final class Tunnel {
     private static final String VXLAN = "vxlan";
     private static final String VETH_END = "tunnel-end";
 
+    /** A guest's flows choose the source port, and each port takes an entry in the connection-tracking tables of two hosts. */
+    private static final String SOURCE_PORTS = "49152 49216";
+
     private static final int VNI = 21_316;
     private static final int VXLAN_BYTES = 50;
     private static final int WIREGUARD_BYTES = 80;
@@ -145,7 +148,7 @@ final class Tunnel {
     private void create(RouterPlan plan, String alias) {
         RouterEntry own = plan.own();
         String device = "link add " + RouterNames.TUNNEL + " address " + RouterNames.mac(plan.ownAddress());
-        String vxlan = " type vxlan id " + VNI + " nolearning local ";
+        String vxlan = " type vxlan id " + VNI + " srcport " + SOURCE_PORTS + " nolearning local ";
         if (plan.isEncrypted()) {
             String inner = text(plan.subnet().wireGuard(own.slot()));
             createWireGuard(own);
