@@ -194,6 +194,13 @@ public final class KvmMachine implements ExtensibleMachine {
         life.operate("add memory to", () -> hardware.addMemory(block));
     }
 
+    /**
+     * Advances the guest's clocks by at most a second for each pause or restore. The caller must set the guest's wall clock after a longer one. Internal: not part of the supported API.
+     */
+    public void skipPauses() {
+        hardware.clock().skipPauses();
+    }
+
     /** Adds an {@link EmptyPciBus}, without which Linux does not find persistent memory. */
     public void addPciBus() {
         whilePaused(hardware::addPciBus);
@@ -256,6 +263,7 @@ public final class KvmMachine implements ExtensibleMachine {
             return;
         }
         halt();
+        hardware.clock().paused();
         hardware.flushSerial();
         life.paused();
     }

@@ -11,6 +11,7 @@ import dev.stardust.hypervisor.boot.BootLoader;
 import dev.stardust.hypervisor.boot.BootTarget;
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.console.ConsoleServer;
+import dev.stardust.hypervisor.kvm.KvmStructs.KvmClockData;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.memory.GuestMemory;
@@ -59,6 +60,7 @@ final class MachineHardware implements AutoCloseable {
     private final MachineSpec spec;
     private final GuestMemory memory;
     private final KvmVm vm;
+    private final GuestClock clock;
     private final Bus ports = new Bus("port bus");
     private final MachineCpus cpus;
     private final SerialPort serial;
@@ -93,6 +95,7 @@ final class MachineHardware implements AutoCloseable {
         memory = core.memory();
         slots.add(core.slots());
         vm = core.vm();
+        clock = new GuestClock(() -> vm.getClock().getLong(KvmClockData.CLOCK), vm::setClock);
         cpus = core.cpus();
         if (bios != null) {
             bios.plugInto(vm);
@@ -217,6 +220,10 @@ final class MachineHardware implements AutoCloseable {
         return words.append("tsc_khz=").append(cpus.first().tscKhz()).toString();
     }
 
+    GuestClock clock() {
+        return clock;
+    }
+
     GuestMemory memory() {
         return memory;
     }
@@ -264,6 +271,7 @@ final class MachineHardware implements AutoCloseable {
 
     /** Prepares to resume the vCPUs, which must all be parked. */
     void prepareToRun() {
+        clock.resume();
         cpus.notifyPaused();
         startDevices();
     }
@@ -308,7 +316,7 @@ final class MachineHardware implements AutoCloseable {
         if (hotplug != null) {
             hotplug.save(out);
         }
-        MachineStates.saveVm(vm, cpus.tscKhz(), out);
+        MachineStates.saveVm(vm, clock, cpus.tscKhz(), out);
         cpus.save(out);
         devices.save(out);
         out.add(StateSection.POWER, 0, power.save());
@@ -331,7 +339,7 @@ final class MachineHardware implements AutoCloseable {
             hotplug.restore(in);
         }
         cpus.restoreCpuids(in);
-        MachineStates.restoreVm(vm, in);
+        MachineStates.restoreVm(vm, clock, in);
         cpus.restore(in);
         devices.restore(in);
         power.restore(in.section(StateSection.POWER, 0));

@@ -44,8 +44,9 @@ final class MachineStates {
 
     private MachineStates() {}
 
-    static void saveVm(KvmVm vm, int tscKhz, StateWriter out) {
+    static void saveVm(KvmVm vm, GuestClock guest, int tscKhz, StateWriter out) {
         UnsafeBuffer clock = vm.getClock();
+        clock.putLong(KvmClockData.CLOCK, guest.nowNs(), ByteOrder.LITTLE_ENDIAN);
         clock.putInt(KvmClockData.PAD, tscKhz, ByteOrder.LITTLE_ENDIAN); // The kernel does not use this padding field.
         out.add(StateSection.CLOCK, 0, clock);
         out.add(StateSection.SAVED_AT, 0, SavedAt.now().toBytes());
@@ -59,10 +60,10 @@ final class MachineStates {
         return Math.max(0, in.section(StateSection.CLOCK, 0).getInt(KvmClockData.PAD, ByteOrder.LITTLE_ENDIAN));
     }
 
-    static void restoreVm(KvmVm vm, StateReader in) {
+    static void restoreVm(KvmVm vm, GuestClock guest, StateReader in) {
         long savedNs = in.section(StateSection.CLOCK, 0).getLong(KvmClockData.CLOCK, ByteOrder.LITTLE_ENDIAN);
         long elapsedNs = SavedAt.read(in.section(StateSection.SAVED_AT, 0)).elapsedNs(SavedAt.now());
-        vm.setClock(savedNs + elapsedNs);
+        guest.restore(savedNs, elapsedNs);
         for (int chip = 0; chip < KvmVm.IRQCHIPS; chip++) {
             UnsafeBuffer state = nativeCopy(in.section(StateSection.IRQCHIP, chip));
             if (state.getInt(KvmIrqchip.CHIP_ID) != chip) {

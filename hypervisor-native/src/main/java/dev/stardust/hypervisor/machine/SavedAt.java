@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import org.agrona.DirectBuffer;
 
 /**
- * The wall-clock time at which a machine state was saved. A restore, on any host, advances the guest's clock by the
- * time that has passed since then.
+ * The wall-clock time at which a machine state was saved. A restore, on any host, passes the time since then
+ * to {@link GuestClock}.
  *
  * @param unixNs nanoseconds since 1970 in UTC
  */

@@ -52,6 +52,8 @@ final class GuestTracker {
     /** The VMs that are paused, also while they migrate. */
     private final Set<String> paused = new HashSet<>();
 
+    private final Set<String> outgoing = new HashSet<>();
+
     /** The exits of main commands, kept until the VM starts again. */
     private final Map<String, VmEvent> commandEnds = new HashMap<>();
 
@@ -152,6 +154,11 @@ final class GuestTracker {
     void onStateChange(VmView view, VmRecord record) {
         String vm = view.name();
         updateSessions(view);
+        if (view.in(VmState.OUTGOING)) {
+            outgoing.add(vm);
+        } else if (outgoing.remove(vm) && view.in(VmState.RUNNING)) {
+            guests.agents().setTime(vm); // The aborted migration may have paused the guest.
+        }
         if (isMigratingPaused(view)) {
             return;
         }
@@ -193,6 +200,7 @@ final class GuestTracker {
 
     void forget(String vm) {
         guests.migrations().left(vm);
+        outgoing.remove(vm);
         paused.remove(vm);
         views.remove(vm);
         commandEnds.remove(vm);

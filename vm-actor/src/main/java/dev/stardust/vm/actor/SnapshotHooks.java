@@ -8,6 +8,7 @@ import dev.stardust.vm.guest.GuestAgents;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +26,7 @@ final class SnapshotHooks {
     private static final long HOLD_MS = 5_000;
 
     private static final long AGENT_MS = 120_000;
+    private static final long LONG_PAUSE_NS = TimeUnit.SECONDS.toNanos(1);
 
     /** The default line that signals that a guest is ready for its snapshot. */
     private static final String READY = "ready";
@@ -33,9 +35,27 @@ final class SnapshotHooks {
 
     static Moment of(HostActor.SaveBase order, ResolvedSpec vm, GuestAgents agents) {
         Moment moment = order.how().quiesce() ? quiesced(vm.name(), agents) : at(order.when(), vm, agents);
-        return vm.linux() == null || order.how().disksAlone()
-                ? moment
-                : withProcessesSuspended(moment, vm.name(), agents);
+        return withClockSet(
+                vm.linux() == null || order.how().disksAlone()
+                        ? moment
+                        : withProcessesSuspended(moment, vm.name(), agents),
+                () -> agents.setTime(vm.name()));
+    }
+
+    /** The guest's clocks stop during a long pause. After a short one, setting the time would add more error than it removes. */
+    private static Moment withClockSet(Moment moment, Runnable setTime) {
+        AtomicLong pausedNs = new AtomicLong(System.nanoTime());
+        return new Moment(
+                moment.line(),
+                moment.ready(),
+                () -> moment.last().get().thenRun(() -> pausedNs.set(System.nanoTime())),
+                () -> {
+                    if (System.nanoTime() - pausedNs.get() >= LONG_PAUSE_NS) {
+                        setTime.run();
+                    }
+                    return moment.goesOn().get();
+                },
+                moment.safe());
     }
 
     private static Moment at(String line, ResolvedSpec vm, GuestAgents agents) {

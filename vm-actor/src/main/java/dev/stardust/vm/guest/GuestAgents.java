@@ -241,6 +241,15 @@ public final class GuestAgents {
         });
     }
 
+    /** Sets the wall clock of a guest that was paused without {@link #suspend}. A new connection sets it anyway. */
+    public void setTime(String vm) {
+        withGuest(vm, guest -> {
+            if (guest.supervisor.isUp() && guest.postponed == null) {
+                GuestConfiguration.setTime(guest.agent, vm);
+            }
+        });
+    }
+
     /** Returns how many milliseconds the guest's health checks have taken so far. */
     public CompletionStage<Long> checkingMs(String vm) {
         return CompletableFuture.supplyAsync(

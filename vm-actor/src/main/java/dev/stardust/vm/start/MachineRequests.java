@@ -181,6 +181,7 @@ public final class MachineRequests {
                 .layout(hardware == null ? null : hardware.layout())
                 .window(window)
                 .ksm(ksm ? true : null)
+                .agent(spec.linux() != null ? true : null)
                 .build();
     }
 

@@ -38,6 +38,7 @@ import java.util.stream.IntStream;
  * @param window its DAX window, or null
  * @param container whether the machine is a container, whose shim the node starts
  * @param ksm true if KSM may merge the guest's pages, otherwise null
+ * @param agent true if the node sets the guest's wall clock through its agent, otherwise null
  */
 @RunsIn(BOTH)
 public record CreateMachine(
@@ -56,7 +57,8 @@ public record CreateMachine(
         @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout,
         @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window,
         @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY) boolean container,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean ksm) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean ksm,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean agent) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -99,7 +101,7 @@ public record CreateMachine(
             String tag) {
         this(
                 vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, null, null, null, false,
-                null);
+                null, null);
     }
 
     /** Creates a request for Stardust's own VMM. */
@@ -225,7 +227,8 @@ public record CreateMachine(
                 .layout(layout)
                 .window(window)
                 .container(container)
-                .ksm(ksm);
+                .ksm(ksm)
+                .agent(agent);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -246,6 +249,7 @@ public record CreateMachine(
         private DaxWindow window;
         private boolean container;
         private Boolean ksm;
+        private Boolean agent;
 
         private Builder() {}
 
@@ -324,6 +328,11 @@ public record CreateMachine(
             return this;
         }
 
+        public Builder agent(Boolean value) {
+            agent = value;
+            return this;
+        }
+
         public Builder ksm(Boolean value) {
             ksm = value;
             return this;
@@ -346,7 +355,8 @@ public record CreateMachine(
                     layout,
                     window,
                     container,
-                    ksm);
+                    ksm,
+                    agent);
         }
     }
 }

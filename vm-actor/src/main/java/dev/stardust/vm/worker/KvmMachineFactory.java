@@ -36,6 +36,9 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
     @Override
     public BuiltMachine create(CreateMachine spec, MachineListener listener, EventSink events) throws IOException {
         BuiltMachine built = build(spec, listener, events);
+        if (Boolean.TRUE.equals(spec.agent())) {
+            ((KvmMachine) built.machine()).skipPauses();
+        }
         if (spec.mergesPages()) {
             allowMerging((KvmMachine) built.machine());
         }
