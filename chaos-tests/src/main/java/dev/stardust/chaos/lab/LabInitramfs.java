@@ -29,6 +29,9 @@ final class LabInitramfs {
             "nft_masq",
             "nft_nat",
             "nft_ct",
+            "nft_connlimit",
+            "nft_limit",
+            "nft_hash",
             "nft_fib_ipv4");
 
     /** The modules that a guest script can {@code load}, each with its dependencies. */

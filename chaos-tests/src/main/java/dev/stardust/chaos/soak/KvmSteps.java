@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The steps of {@code soak kvm}. To add one, write a method and list it in {@link #ALL}. A step starts with no VMs, may
@@ -104,6 +105,10 @@ final class KvmSteps {
             expect("sleeping", cluster.inspect("sleeper").path("state").asText());
             expect("awake", cluster.fetch("http://" + address + ":8082/page"));
         }
+        String rules = cluster.lab().shell("nft list ruleset");
+        require(
+                Stream.of("ct count over", "limit rate over", "jhash").allMatch(rules::contains),
+                "connection limits are missing: " + rules);
         requireClocksAfter(cluster, "sleeper", "pause", "unpause");
         requireClocksAfter(cluster, "sleeper", "sleep", "wake");
         cluster.cli("sleep sleeper");

@@ -11,6 +11,9 @@ import org.agrona.concurrent.UnsafeBuffer;
  */
 public final class KvmVcpu extends KvmFd {
     // Intel SDM volume 4, table 2-2.
+    /** A value that a guest reaches only after decades. */
+    private static final long DISTANT_TSC = 1L << 62;
+
     private static final int MISC_ENABLE = 0x1a0;
     private static final long FAST_STRINGS = 1;
     private static final int MTRR_DEFAULT_TYPE = 0x2ff;
@@ -157,6 +160,15 @@ public final class KvmVcpu extends KvmFd {
      */
     public void setCapabilities(CpuFeatureSet features) {
         call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MsrList.ARCH_CAPABILITIES, features.capabilities()));
+    }
+
+    /**
+     * Makes KVM honour the next write to the TSC. Linux 6.1 ignores a value within a second of the VM's current TSC, because it
+     * takes the write as a request to synchronize vCPUs. Call it only for the first vCPU, so that the others do synchronize with
+     * that one. Internal: not part of the supported API.
+     */
+    public void prepareTscRestore() {
+        call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MsrRestore.TSC, DISTANT_TSC));
     }
 
     @Override

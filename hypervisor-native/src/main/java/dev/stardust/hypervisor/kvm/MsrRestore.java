@@ -25,7 +25,7 @@ final class MsrRestore {
     }
 
     private static final Logger LOG = LoggerFactory.getLogger(MsrRestore.class);
-    private static final int TSC = 0x10;
+    static final int TSC = 0x10;
     private static final int TSC_DEADLINE = 0x6e0;
     private static final int PERF_CAPABILITIES = 0x345;
 

@@ -91,6 +91,9 @@ final class MachineStates {
         for (Part part : Part.values()) {
             vcpu.set(part.set, nativeCopy(in.section(part.section, id)));
         }
+        if (id == 0) {
+            vcpu.prepareTscRestore();
+        }
         try {
             vcpu.setMsrs(msrs(in.section(StateSection.MSRS, id)));
         } catch (KvmException e) {
