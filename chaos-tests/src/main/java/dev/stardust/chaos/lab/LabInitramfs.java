@@ -29,9 +29,6 @@ final class LabInitramfs {
             "nft_masq",
             "nft_nat",
             "nft_ct",
-            "nft_connlimit",
-            "nft_limit",
-            "nft_hash",
             "nft_fib_ipv4");
 
     /** The modules that a guest script can {@code load}, each with its dependencies. */

@@ -10,10 +10,10 @@ import org.agrona.concurrent.UnsafeBuffer;
  * thread-safe.
  */
 public final class KvmVcpu extends KvmFd {
-    // Intel SDM volume 4, table 2-2.
     /** A value that a guest reaches only after decades. */
     private static final long DISTANT_TSC = 1L << 62;
 
+    // Intel SDM volume 4, table 2-2.
     private static final int MISC_ENABLE = 0x1a0;
     private static final long FAST_STRINGS = 1;
     private static final int MTRR_DEFAULT_TYPE = 0x2ff;

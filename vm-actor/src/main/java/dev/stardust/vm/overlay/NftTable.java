@@ -10,7 +10,8 @@ import java.util.Set;
 
 /** The wanted content of the router's nftables table. It writes the script that changes one content into another. */
 final class NftTable {
-    static final String NAME = "ip stardust";
+    static final String TABLE = "stardust";
+    static final String NAME = "ip " + TABLE;
 
     /** An object of the table. The kind is a keyword of nft: chain, set, map or counter. */
     record Key(String kind, String name) {}

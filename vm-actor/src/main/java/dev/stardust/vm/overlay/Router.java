@@ -160,8 +160,8 @@ final class Router {
         for (JsonNode item : Links.json(namespace, "nft", "--json", "--terse", "list", "ruleset")
                 .path("nftables")) {
             NFT_KINDS.stream()
-                    .filter(kind -> NftTable.NAME.equals(
-                            "ip " + item.path(kind).path("table").asText()))
+                    .filter(kind ->
+                            NftTable.TABLE.equals(item.path(kind).path("table").asText()))
                     .forEach(kind -> keys.add(
                             new NftTable.Key(kind, item.path(kind).path("name").asText())));
         }
