@@ -452,4 +452,32 @@ class KvmMachineTest {
         await("counting again", () -> machine.memory().getU64(0x801000) > count);
         assertEquals(Phase.RUNNING, machine.statusNow().phase());
     }
+
+    @Test
+    @Tag("soak")
+    void clockOmitsALongPauseAndTheTimeSinceASave() throws Exception {
+        KvmMachine first = machine("counter");
+        first.skipPauses();
+        get(first.resume());
+        get(first.pause());
+        MachineState saved = get(first.saveState());
+        Thread.sleep(10_000);
+        get(first.resume());
+        get(first.pause());
+        KvmMachine skipping = machine((String) null);
+        skipping.skipPauses();
+        KvmMachine plain = machine((String) null);
+        for (KvmMachine restored : List.of(skipping, plain)) {
+            restored.restoreState(saved);
+        }
+        for (KvmMachine machine : List.of(first, skipping, plain)) {
+            long seconds = clockS(get(machine.saveState())) - clockS(saved);
+            assertEquals(machine.equals(plain), seconds >= 10, seconds + " s");
+        }
+    }
+
+    private static long clockS(MachineState state) {
+        return TimeUnit.NANOSECONDS.toSeconds(
+                new StateReader(state).section(StateSection.CLOCK, 0).getLong(0));
+    }
 }

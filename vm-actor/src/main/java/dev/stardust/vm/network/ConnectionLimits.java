@@ -25,6 +25,13 @@ public final class ConnectionLimits {
     /** The count omits closed connections, which keep their entries for 120 s. At this rate they stay below half of the table. */
     private static final int SECOND_SHARE = 256;
 
+    /**
+     * The kernel walks a whole list to count each new connection, which takes milliseconds for a long one. So a guest's
+     * connections are spread at random over up to this many lists. A power of two.
+     */
+    private static final int MAX_LISTS = 32;
+
+    private static final int MIN_LIST_LENGTH = 512;
     private static final String FIRST_MARK = "0x53000000";
     private static final String MARKS = FIRST_MARK + "-0x53ffffff";
 
@@ -122,13 +129,20 @@ public final class ConnectionLimits {
                 limit(
                         "recent",
                         -199,
-                        "flags dynamic, timeout; timeout 2m;",
+                        "; flags dynamic, timeout; timeout 2m;",
                         "update",
                         "limit rate over " + entries / SECOND_SHARE + "/second burst " + entries / BURST_SHARE
                                 + " packets"));
+        long open = entries / OPEN_SHARE;
+        long lists = Long.highestOneBit(Math.max(1, Math.min(MAX_LISTS, open / MIN_LIST_LENGTH)));
         Part count = new Part(
                 "limit the number of a guest's connections",
-                limit("open", -198, "flags dynamic;", "add", "ct count over " + entries / OPEN_SHARE));
+                limit(
+                        "open",
+                        -198,
+                        " . meta random; flags dynamic;",
+                        "add",
+                        ". meta random & " + (lists - 1) + " ct count over " + open / lists));
         if (bridge == null) {
             return List.of(rate, count);
         }
@@ -146,11 +160,12 @@ public final class ConnectionLimits {
         return List.of(rate, count, marks);
     }
 
-    private String limit(String name, int priority, String flags, String verb, String excess) {
+    /** The {@code declaration} of the set and the test for an {@code excess} both continue the guest's key. */
+    private String limit(String name, int priority, String declaration, String verb, String excess) {
         return "add table ip " + table + "\n"
                 + guests.stream()
-                        .map(some -> "add set ip %s %s_%s { type %s; size 65535; %s }\n"
-                                .formatted(table, name, some.type(), some.type(), flags))
+                        .map(some -> "add set ip %s %s_%s { typeof %s%s size 262143; }\n"
+                                .formatted(table, name, some.type(), some.key(), declaration))
                         .collect(Collectors.joining())
                 + chain(
                         "ip",

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Counts the entries that two guests create in the table of a host, all in network namespaces. Veth pairs stand in for taps. */
 class ConnectionLimitsTest {
     /** The host reports a table of this size, which allows 16 connections, a burst of 32, and one more each second. */
-    private static final String ENTRIES = "256";
+    private String tableSize = "256";
 
     private static final int FLOWS = 300;
 
@@ -39,7 +39,7 @@ class ConnectionLimitsTest {
             throw new NetworkException("nft failed: No such file or directory");
         }
         return command.contains("net.netfilter.nf_conntrack_max")
-                ? ENTRIES
+                ? tableSize
                 : host.runner().run(command, input);
     }
 
@@ -130,5 +130,13 @@ class ConnectionLimitsTest {
         ConnectionLimits.ofInterfaces("vm").install(this::run);
         assertEquals(16, open(busy, "10.213.1.2", FLOWS));
         assertEquals(10, open(quiet, "10.213.2.2", 10));
+    }
+
+    @Test
+    void largeLimitHoldsAcrossSeveralLists() throws Exception {
+        tableSize = "16384";
+        attach(network(), busy, "busy");
+        open(busy, "10.213.0.2", 1);
+        assertEquals(1024, open(busy, "10.213.0.2", 1500));
     }
 }
