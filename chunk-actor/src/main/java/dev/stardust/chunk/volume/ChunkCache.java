@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -15,6 +16,8 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 final class ChunkCache {
     static final int SLOTS = 64;
+
+    private static final long RETRY_NS = 100_000;
 
     /** Loads an extent's bytes to an address. */
     @FunctionalInterface
@@ -53,6 +56,10 @@ final class ChunkCache {
     boolean copy(int extent, int from, long address, int length) throws IOException {
         while (true) {
             Slot slot = slot(extent);
+            if (slot == null) {
+                LockSupport.parkNanos(RETRY_NS);
+                continue;
+            }
             // While another thread loads this extent, the time is better spent on the following ones.
             while (!slot.returned && slot.lock.isLocked() && loadQueued()) {}
             slot.lock.lock();
@@ -89,7 +96,7 @@ final class ChunkCache {
      */
     void queue(int extent, Loader ahead) {
         Slot slot = slot(extent);
-        if (!slot.lock.tryLock()) {
+        if (slot == null || !slot.lock.tryLock()) {
             return; // Another thread is loading or reading it.
         }
         try {
@@ -138,22 +145,35 @@ final class ChunkCache {
         return loads.get();
     }
 
-    /** Returns the extent's slot, which replaces the least recently used one if the extent has none. */
+    /**
+     * Returns the extent's slot, which replaces the least recently used unlocked one if the extent has none. Returns
+     * null instead of waiting for a slot, which would block all readers.
+     */
     private synchronized Slot slot(int extent) {
-        int oldest = 0;
+        int oldest = -1;
         for (int i = 0; i < SLOTS; i++) {
             if (extents[i] == extent) {
                 used[i] = ++clock;
                 return slots[i];
             }
-            if (used[i] < used[oldest]) {
+            if ((oldest < 0 || used[i] < used[oldest]) && (slots[i] == null || !slots[i].lock.isLocked())) {
                 oldest = i;
             }
+        }
+        if (oldest < 0) {
+            return null;
         }
         if (slots[oldest] == null) {
             slots[oldest] = new Slot();
         }
-        assign(oldest, extent);
+        if (!slots[oldest].lock.tryLock()) {
+            return null;
+        }
+        try {
+            assign(oldest, extent);
+        } finally {
+            slots[oldest].lock.unlock();
+        }
         used[oldest] = ++clock;
         return slots[oldest];
     }

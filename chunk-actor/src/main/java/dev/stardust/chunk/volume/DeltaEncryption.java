@@ -177,6 +177,7 @@ public final class DeltaEncryption implements AutoCloseable {
         long end = Math.min(copied, offset + length);
         try {
             if (zeroed) {
+                holes.reset();
                 data.zero(offset, end - offset);
             } else {
                 copyRange(offset, end);

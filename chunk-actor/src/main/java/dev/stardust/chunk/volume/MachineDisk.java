@@ -79,7 +79,7 @@ public final class MachineDisk implements Volume {
     /** Layer 0. After a rebase it holds no data, and only records which blocks were written before the rebase. */
     private DeltaVolume first;
 
-    private OverlaidVolume ground;
+    private volatile OverlaidVolume ground;
     private volatile DeltaVolume top;
 
     /** Held while lower layers are merged or rebased. Acquire it before the lock on this. */
@@ -425,7 +425,8 @@ public final class MachineDisk implements Volume {
         return first;
     }
 
-    synchronized OverlaidVolume chunks() {
+    /** Takes no lock, because a device reset calls it and must not wait for a flush. */
+    OverlaidVolume chunks() {
         return ground;
     }
 

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.memory.MemoryTierReader;
@@ -14,10 +15,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.BrokenBarrierException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -37,6 +40,7 @@ class ConcurrentReadsTest {
     Path dir;
 
     private final ExecutorService threads = Executors.newCachedThreadPool();
+    private final NativeBuffer target = new NativeBuffer(1);
     private final CyclicBarrier together = new CyclicBarrier(READERS);
 
     @AfterEach
@@ -65,6 +69,41 @@ class ConcurrentReadsTest {
                 assertEquals(expected[i * STRIDE], reads.get(i).get(90, TimeUnit.SECONDS)[0]);
             }
         }
+    }
+
+    @Test
+    void originIsReportedDuringAFlush() throws Exception {
+        try (DedupDisk files = new DedupDisk(dir)) {
+            MachineDisk disk = files.disk;
+            DiskOrigin origin = new DiskOrigin(disk);
+            synchronized (disk) {
+                assertEquals(origin.map(), threads.submit(origin::map).get(30, TimeUnit.SECONDS));
+            }
+        }
+    }
+
+    @Test
+    void slowLoadDoesNotBlockEviction() throws Exception {
+        CountDownLatch loading = new CountDownLatch(1);
+        Semaphore finish = new Semaphore(0);
+        ChunkCache cache = new ChunkCache((extent, address) -> {
+            if (extent == 0) {
+                loading.countDown();
+                finish.acquireUninterruptibly();
+            }
+        });
+        Future<Boolean> slow = threads.submit(() -> cache.copy(0, 0, target.address(), 1));
+        try {
+            assertTrue(loading.await(30, TimeUnit.SECONDS));
+            for (int i = 1; i <= ChunkCache.SLOTS; i++) {
+                int extent = i;
+                assertTrue(threads.submit(() -> cache.copy(extent, 0, target.address(), 1))
+                        .get(30, TimeUnit.SECONDS));
+            }
+        } finally {
+            finish.release();
+        }
+        assertTrue(slow.get());
     }
 
     @Test

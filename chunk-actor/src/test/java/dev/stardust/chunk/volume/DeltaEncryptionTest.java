@@ -95,6 +95,20 @@ class DeltaEncryptionTest {
     }
 
     @Test
+    void discardAheadOfTheCopyStaysAHole() throws IOException {
+        int mib = 1 << 20;
+        try (DeltaVolume disk = open(file())) {
+            write(disk, 0, 7 * mib);
+            Keyring.add(directory, KEY);
+            assertTrue(disk.encryptSome(file()));
+            disk.zero(5L * mib, 2L * mib);
+            while (disk.encryptSome(file())) {}
+        }
+        assertFalse(DeltaEncryption.isPlain(file()));
+        assertTrue(DiskUsage.allocatedBytes(file()) < 6L * mib);
+    }
+
+    @Test
     void diskInUseIsEncryptedAndSurvivesACrashAfterEveryStep() throws IOException {
         try (DeltaVolume disk = open(file())) {
             write(disk, 0, SIZE / 2);

@@ -47,21 +47,35 @@ public final class IoThreads {
         }
     }
 
-    /** Starts more work of a disk. Returns false if no thread is available. */
-    public static boolean startExtra(Runnable work) {
-        if (!EXTRA.tryAcquire()) {
+    /** Returns the number of extra threads that no disk holds. */
+    public static int available() {
+        return EXTRA.availablePermits();
+    }
+
+    /**
+     * Starts more work of a disk, and returns whether it did. A disk gets a thread only while it holds fewer than are
+     * available, so busy disks converge on equal shares and leave one share for the next disk.
+     *
+     * @param held the disk's extra threads, which it returns with {@link #release}
+     */
+    public static boolean startExtra(int held, Runnable work) {
+        if (held >= available() || !EXTRA.tryAcquire()) {
             return false;
         }
-        boolean started = startFirst(() -> {
-            try {
-                work.run();
-            } finally {
-                EXTRA.release();
-            }
-        });
+        boolean started = startFirst(work);
         if (!started) {
             EXTRA.release();
         }
         return started;
+    }
+
+    /** Returns whether a disk with this many extra threads must return one before its next request. */
+    public static boolean exceedsShare(int held) {
+        return held > available() + 1;
+    }
+
+    /** Returns extra threads. Only their number matters, so any of the disk's threads may exit. */
+    public static void release(int count) {
+        EXTRA.release(count);
     }
 }

@@ -45,6 +45,9 @@ final class NbdConnection {
     /** The number of live threads; the last to exit closes the socket. Guarded by this. */
     private int threads;
 
+    /** The number of threads to return to {@link IoThreads}. Guarded by this. */
+    private int borrowed;
+
     private boolean closed;
 
     /** Takes ownership of a blocking connection. */
@@ -78,7 +81,8 @@ final class NbdConnection {
     }
 
     private synchronized void borrowThread() {
-        if (threads < IoThreads.PER_DISK && IoThreads.startExtra(() -> run(() -> serve(true)))) {
+        if (MAX_THREADS + borrowed < IoThreads.PER_DISK && IoThreads.startExtra(borrowed, () -> run(this::serve))) {
+            borrowed++;
             threads++;
         }
     }
@@ -106,21 +110,30 @@ final class NbdConnection {
     }
 
     private void serve() {
-        serve(false);
-    }
-
-    private void serve(boolean borrowed) {
         try (RequestServer requests = new RequestServer(server, this, agreed, input, output)) {
             boolean goesOn = true;
-            while (goesOn && !(borrowed && waiting.get() > 0)) {
+            while (goesOn && queueForTurn()) {
                 goesOn = receive(requests) && requests.serve();
             }
         }
     }
 
+    /**
+     * Returns false if this thread is surplus and must exit. Any thread may exit in place of a borrowed one, which may
+     * be blocked on the idle socket.
+     */
+    private synchronized boolean queueForTurn() {
+        if (borrowed > 0 && (waiting.get() > 0 || IoThreads.exceedsShare(borrowed))) {
+            borrowed--;
+            IoThreads.release(1);
+            return false;
+        }
+        waiting.incrementAndGet();
+        return true;
+    }
+
     /** Waits for this thread's turn and reads a request. Returns false if the connection is finished. */
     private boolean receive(RequestServer requests) {
-        waiting.incrementAndGet();
         synchronized (turn) {
             waiting.decrementAndGet();
             if (ended || !requests.receive()) {
@@ -145,6 +158,7 @@ final class NbdConnection {
             last = threads == 0;
             if (last) {
                 closed = true;
+                IoThreads.release(borrowed);
                 socket.close();
                 input.close();
             }

@@ -48,7 +48,7 @@ final class IoScheduler {
     private void addThreadIfAllBusy() {
         if (busy == threads
                 && threads < IoThreads.PER_DISK
-                && (threads == 0 ? IoThreads.startFirst(work) : IoThreads.startExtra(work))) {
+                && (threads == 0 ? IoThreads.startFirst(work) : IoThreads.startExtra(threads - 1, work))) {
             threads++;
         }
     }
@@ -69,9 +69,12 @@ final class IoScheduler {
     }
 
     private synchronized IoTask take() {
-        IoTask task = pending.poll();
+        IoTask task = IoThreads.exceedsShare(threads - 1) ? null : pending.poll();
         if (task == null) {
             threads--;
+            if (threads > 0) {
+                IoThreads.release(1);
+            }
             notifyAll();
         } else {
             busy++;

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.hypervisor.libc.IoThreads;
 import dev.stardust.hypervisor.virtio.blk.BackendFullException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -58,6 +59,38 @@ class NbdServerTest {
         byte[] bytes = new byte[length];
         new Random(seed).nextBytes(bytes);
         return bytes;
+    }
+
+    @Test
+    void idleConnectionsReturnBorrowedThreads() throws Exception {
+        List<AutoCloseable> opened = new ArrayList<>();
+        try {
+            for (int i = 0; i < 4; i++) {
+                CountDownLatch begun = new CountDownLatch(15);
+                CountDownLatch mayEnd = new CountDownLatch(1);
+                opened.add(mayEnd::countDown);
+                disk.holdFlushes(begun, mayEnd);
+                NbdClient client = NbdClient.ready(socket, "disk-0");
+                opened.add(client);
+                for (int n = 0; n < 15; n++) {
+                    client.send(Nbd.CMD_FLUSH, 0, 0, 0);
+                }
+                begun.await();
+                assertTrue(IoThreads.available() < IoThreads.MAX_EXTRA);
+                mayEnd.countDown();
+                while (IoThreads.available() < IoThreads.MAX_EXTRA) {
+                    Thread.sleep(1);
+                }
+                for (int n = 0; n < 15; n++) {
+                    client.answer(0);
+                }
+                assertEquals(512, client.read(0, 512).length);
+            }
+        } finally {
+            for (AutoCloseable each : opened) {
+                each.close();
+            }
+        }
     }
 
     @Test

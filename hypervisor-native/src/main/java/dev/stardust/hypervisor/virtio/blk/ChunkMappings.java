@@ -38,13 +38,22 @@ final class ChunkMappings implements SharingRequests.Mapper {
                 return ChunkWindow.address(mapping.slot());
             }
         }
-        synchronized (window) { // The machine's other disks use the same slots.
-            int slot = window.freeSlot();
-            if (slot < 0) {
-                return NO_ADDRESS;
+        if (window.freeSlot() < 0) {
+            return NO_ADDRESS;
+        }
+        int fd = content.open(chunk); // May wait for the disk, so the window is not locked yet.
+        try {
+            synchronized (window) { // The machine's other disks use the same slots.
+                int slot = window.freeSlot();
+                if (slot < 0) {
+                    return NO_ADDRESS;
+                }
+                window.map(slot, fd);
+                mappings.add(new Mapping(slot, chunk));
+                return ChunkWindow.address(slot);
             }
-            add(new Mapping(slot, chunk));
-            return ChunkWindow.address(slot);
+        } finally {
+            Libc.C.close(fd);
         }
     }
 

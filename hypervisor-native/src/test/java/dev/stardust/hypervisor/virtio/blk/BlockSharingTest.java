@@ -12,11 +12,13 @@ import static dev.stardust.hypervisor.virtio.blk.SharingRequests.T_QUERY_DEDUP;
 import static dev.stardust.hypervisor.virtio.blk.SharingRequests.T_UNMAP_SHARED;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.virtio.TestChain;
 import dev.stardust.hypervisor.virtio.TestGuest;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -70,6 +72,15 @@ class BlockSharingTest {
     private byte[] save() {
         guest.driver.transport().pause();
         return guest.driver.transport().save();
+    }
+
+    @Test
+    void otherDisksCanUseTheWindowWhileAChunkIsOpened() throws IOException {
+        HeapContent slow = new HeapContent(guest.disk);
+        try (ChunkWindow window = new ChunkWindow(created -> {})) {
+            slow.onOpen = () -> assertFalse(Thread.holdsLock(window));
+            assertEquals(ChunkWindow.ADDRESS, new ChunkMappings(slow, window).map(slow.describe(0)));
+        }
     }
 
     @Test

@@ -17,6 +17,8 @@ public final class HeapContent implements DiskContent {
     /** The number of calls to {@link #open} that must wait. */
     int waits;
 
+    Runnable onOpen = () -> {};
+
     private final HeapDisk disk;
 
     HeapContent(HeapDisk disk) {
@@ -51,6 +53,7 @@ public final class HeapContent implements DiskContent {
     @Override
     public int open(DiskExtent chunk) throws IOException {
         HostileSubject.expect(describe(chunk.offset()).equals(chunk), "the disk does not have " + chunk);
+        onOpen.run();
         if (waits > 0) {
             waits--;
             throw new BackendWaitException("waiting", Long.MAX_VALUE, new IOException("not yet"));
