@@ -163,7 +163,7 @@ void selftest_run(bool devices) {
     enum vectors vectors = __builtin_cpu_supports("avx512f") ? AVX512 : __builtin_cpu_supports("avx") ? AVX : SSE;
     int status = 0;
     dprintf(1, "selftest:vectors:%s\n", vectors == AVX512 ? "AVX-512" : vectors == AVX ? "AVX" : "SSE");
-    for (unsigned cpu = 0; cpu < MAX_CPUS && cpu < sysconf(_SC_NPROCESSORS_CONF); cpu++) {
+    for (unsigned cpu = 0; cpu < MAX_CPUS && (devices || cpu < sysconf(_SC_NPROCESSORS_ONLN)); cpu++) {
         pid_t child = fork();
         require(child >= 0, "cannot start a process");
         if (child == 0) {

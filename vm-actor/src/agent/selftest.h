@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Checks the vector registers of each vCPU until a check fails. With `devices`, it also checks /dev/vda and eth0. */
+/* Checks the vector registers of each vCPU until a check fails. With `devices`, it needs two vCPUs and also checks /dev/vda and eth0. */
 _Noreturn void selftest_run(bool devices);
 
 #endif
