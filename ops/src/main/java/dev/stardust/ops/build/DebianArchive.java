@@ -70,6 +70,11 @@ final class DebianArchive {
         return !setting(MIRROR).isEmpty();
     }
 
+    /** Returns the user's mirror and keyring as part of a cache key, which is empty by default. */
+    static String settings() {
+        return setting(MIRROR) + setting(KEYRING);
+    }
+
     /** Returns "URL SUITE main" for each source that the user has chosen. */
     static List<String> configuredSources(String suite) throws IOException {
         if (!isConfigured()) {
@@ -81,6 +86,10 @@ final class DebianArchive {
                 throw new IOException(
                         MIRROR
                                 + " is invalid: set it to the URL of a Debian mirror, optionally followed by a comma and the URL of a security mirror");
+            }
+            if (url.matches("[^/]*//[^/]*@.*")) {
+                throw new IOException(MIRROR
+                        + " contains credentials, which built images would keep: move them to /etc/apt/auth.conf");
             }
             // With file:, apt would keep links into the mirror instead of verified copies.
             sources.add(url.replaceFirst("^file:", "copy:") + " " + suite + (sources.isEmpty() ? "" : "-security")
@@ -209,6 +218,8 @@ final class DebianArchive {
             if (!hasLists || e instanceof InterruptedIOException) {
                 throw e;
             }
+            System.err.println("stardust: warning: using Debian's package lists of "
+                    + Files.getLastModifiedTime(updated) + ": " + e.getMessage());
         }
     }
 

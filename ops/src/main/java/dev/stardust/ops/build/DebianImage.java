@@ -58,7 +58,7 @@ public record DebianImage(String suite, List<String> packages, long sizeBytes) {
 
     /** Derives the file system UUID from the parameters, so that builds are reproducible. */
     private UUID uuid() {
-        String what = "stardust debian " + suite + " " + packages + " " + sizeBytes;
+        String what = "stardust debian " + suite + " " + packages + " " + sizeBytes + DebianArchive.settings();
         return UUID.nameUUIDFromBytes(what.getBytes(StandardCharsets.UTF_8));
     }
 

@@ -5,6 +5,7 @@ import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -110,7 +111,13 @@ public final class DebianPackages {
         if (answer.isEmpty()
                 && ProcessUser.isRoot()
                 && !Tool.run(APT, purpose, List.of("apt-get", "indextargets")).contains("Filename:")) {
-            Tool.run(APT, purpose, List.of("apt-get", "-qq", "update"));
+            try {
+                Tool.run(APT, purpose, List.of("apt-get", "-qq", "update"));
+            } catch (InterruptedIOException e) {
+                throw e;
+            } catch (IOException e) {
+                // One broken source fails the update. The other sources, or Debian's archive, may have the package.
+            }
             return query(options, pattern, name, question);
         }
         return answer;

@@ -151,6 +151,8 @@ class DebianArchiveTest {
         assertRefused("is not a binary keyring");
         environment.put(DebianArchive.MIRROR, "[trusted=yes] copy:" + directory);
         assertRefused("STARDUST_DEBIAN_MIRROR is invalid");
+        environment.put(DebianArchive.MIRROR, "http://user:secret@127.0.0.1:1/debian");
+        assertRefused("contains credentials");
     }
 
     @Test
