@@ -9,10 +9,13 @@ import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
+import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -39,7 +42,7 @@ class LocalVmHostTest {
                 null,
                 new HostNetwork(
                         new NetworkSettings("a", data.resolve("network.json"), data, null, "sdbr0", null, false), null),
-                new Hypervisors(null, null),
+                new Hypervisors(KvmSupport.none("unused"), new QemuSupport(false, Accelerator.TCG, "unused")),
                 new SavedBoots(null, false),
                 Runnable::run);
     }
