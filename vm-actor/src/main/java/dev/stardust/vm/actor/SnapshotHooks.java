@@ -9,6 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,21 +41,24 @@ final class SnapshotHooks {
                 vm.linux() == null || order.how().disksAlone()
                         ? moment
                         : withProcessesSuspended(moment, vm.name(), agents),
-                () -> agents.setTime(vm.name()));
+                () -> agents.setTime(vm.name()),
+                System::nanoTime);
     }
 
     /** The guest's clocks stop during a long pause. After a short one, setting the time would add more error than it removes. */
-    private static Moment withClockSet(Moment moment, Runnable setTime) {
-        AtomicLong pausedNs = new AtomicLong(System.nanoTime());
+    static Moment withClockSet(Moment moment, Supplier<CompletionStage<Void>> setTime, LongSupplier clockNs) {
+        AtomicLong pausedNs = new AtomicLong(clockNs.getAsLong());
         return new Moment(
                 moment.line(),
                 moment.ready(),
-                () -> moment.last().get().thenRun(() -> pausedNs.set(System.nanoTime())),
+                () -> moment.last().get().thenRun(() -> pausedNs.set(clockNs.getAsLong())),
                 () -> {
-                    if (System.nanoTime() - pausedNs.get() >= LONG_PAUSE_NS) {
-                        setTime.run();
+                    if (clockNs.getAsLong() - pausedNs.get() < LONG_PAUSE_NS) {
+                        return moment.goesOn().get();
                     }
-                    return moment.goesOn().get();
+                    // The guest's processes must not see the old time, and must resume even after a failure.
+                    return setTime.get().exceptionally(failure -> null).thenCompose(sent -> moment.goesOn()
+                            .get());
                 },
                 moment.safe());
     }

@@ -241,9 +241,13 @@ public final class GuestAgents {
         });
     }
 
-    /** Sets the wall clock of a guest that was paused without {@link #suspend}. A new connection sets it anyway. */
-    public void setTime(String vm) {
-        withGuest(vm, guest -> {
+    /**
+     * Sets the wall clock of a guest that was paused without {@link #suspend}. A new connection sets it anyway.
+     *
+     * @return completes when the request is ahead of all later ones, without waiting for the guest
+     */
+    public CompletionStage<Void> setTime(String vm) {
+        return withGuest(vm, guest -> {
             if (guest.supervisor.isUp() && guest.postponed == null) {
                 GuestConfiguration.setTime(guest.agent, vm);
             }

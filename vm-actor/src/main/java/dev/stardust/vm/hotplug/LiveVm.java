@@ -213,7 +213,12 @@ public final class LiveVm {
         if (host.mover().isNeeded(describe(spec), next)) {
             host.requests().windows().complete(spec);
             GuestAgent old = agent();
-            host.mover().move(placed(spec), describe(spec), next);
+            try {
+                host.mover().move(placed(spec), describe(spec), next);
+            } catch (IOException | RuntimeException e) {
+                agents.setTime(spec.name()); // The failed move may have paused the guest.
+                throw e;
+            }
             try {
                 record(spec);
             } catch (RuntimeException stopped) {
