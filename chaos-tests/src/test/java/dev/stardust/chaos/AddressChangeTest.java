@@ -61,8 +61,7 @@ class AddressChangeTest {
             // The Raft log gives the third host a former address of the first.
             Member third = join(3, second);
             LocalCluster.killNode(second);
-            second = restart(second, "127.0.0.12", second.portBase());
-            awaitRejoined(second);
+            second = replaceWithCopy(second, third, folder.resolve("original"));
             at(third).out("migrate web --to node-2");
 
             List.of(first, second, third).forEach(LocalCluster::killNode);
@@ -86,15 +85,50 @@ class AddressChangeTest {
             assertEquals(
                     generation,
                     at(third).get("/cluster/standing").path("generation").asText());
+
+            // The last removal needs the vote of a host that is no longer at its joining address.
+            at(first).out("node leave");
+            at(second).out("node leave");
+            at(third).out("cluster set lease 40");
         }
     }
 
-    private void assertAdvisesReconnect(Member host) throws Exception {
+    private Member replaceWithCopy(Member host, Member peer, Path aside) throws Exception {
+        Files.move(host.data(), aside);
+        assertEquals(
+                0,
+                new ProcessBuilder("cp", "-a", aside.toString(), host.data().toString())
+                        .start()
+                        .waitFor());
+        Member copy = restart(host, "127.0.0.12", host.portBase());
+        awaitError(copy, "may be a copy");
+        at(peer).type("cluster reconnect " + address(copy)).refused(6, "may be a copy");
+        at(copy).out("cluster reconnect " + address(copy));
+        awaitRejoined(copy);
+
+        Member original = new Member(host.name(), host.address(), host.portBase(), aside, host.wrap());
+        try {
+            nodes.start(original);
+            awaitError(original, "running as the same host");
+        } finally {
+            LocalCluster.killNode(original);
+        }
+        return copy;
+    }
+
+    private String awaitError(Member host, String part) throws Exception {
+        nodes.awaitState(host, "starting", Operator.LIMIT_MS);
         String error;
         do {
             error = at(host).type("node ls").err();
         } while (error.contains("still rejoining"));
-        assertTrue(error.contains("address has changed") && error.contains("cluster reconnect"), error);
+        assertTrue(error.contains(part), error);
+        return error;
+    }
+
+    private void assertAdvisesReconnect(Member host) throws Exception {
+        String error = awaitError(host, "address has changed");
+        assertTrue(error.contains("cluster reconnect"), error);
         assertFalse(error.contains("cluster recover"), error);
     }
 

@@ -27,6 +27,8 @@ public record ErrorDetail(Kind kind, @JsonInclude(JsonInclude.Include.NON_NULL) 
         TOO_MANY_FAILURES,
         /** The calling node's host was removed from the cluster. */
         HOST_REMOVED,
+        /** Another node already runs as the same host. */
+        DUPLICATE_HOST,
         /** The node cannot rejoin its cluster until a majority of the voters runs. */
         NO_MAJORITY,
         /** The change is possible only while the VM is stopped. */

@@ -14,8 +14,9 @@ import org.apache.ratis.util.PeerProxyMap;
 
 /**
  * Points one of Ratis's connection pools at the current addresses of the peers. Ratis keeps the first address that it sees
- * for a peer, and ignores a new configuration that differs only in addresses. A wrong address cannot cause a double vote,
- * because of {@link RecipientCheck}. Thread-safe.
+ * for a peer, and ignores a new configuration that differs only in addresses. {@link RecipientCheck} rejects requests that
+ * reach a peer with another id. A copy of a peer has the same id and could vote a second time, so the caller must never
+ * pass a copy's address. Thread-safe.
  */
 final class PeerRedirects {
     private final Map<RaftPeerId, String> applied = new HashMap<>();

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 
 /** Decides which requests go into the audit log, and describes them. Bodies and queries are left out, because they may hold secrets. Thread-safe. */
 final class Auditor {
-    /** The operations that get no event, but that open a console, change a secret or hand out state or credentials. */
+    /** The operations that get no event, but that open a console, change a secret or an address, or hand out state or credentials. */
     private static final Set<Operation<?, ?>> SENSITIVE = Set.of(
             Guests.CONSOLE,
             Dashboard.TICKET,
@@ -30,6 +30,7 @@ final class Auditor {
             Uploads.GET,
             Clusters.BACKUP,
             Clusters.METRICS_TOKEN,
+            Clusters.RECONNECT,
             Secrets.STAGE,
             Deployments.KEEP_PLAN);
 

@@ -14,7 +14,8 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {
             "Give this node the new addresses of other hosts.",
-            "Run it on one host after the addresses of all hosts have changed. It needs no majority, and keeps all data."
+            "Run it on one host after the addresses of all hosts have changed. It needs no majority, and keeps all data.",
+            "Pass the node's own address to confirm that no other copy of its data directory will run."
         },
         footer = "stardust cluster reconnect 10.1.0.2:7700 10.1.0.3:7700")
 final class ReconnectCommand extends ResultCommand<List<Named>> {

@@ -52,8 +52,10 @@ final class AddressBook {
         return entry.isPresent();
     }
 
+    /** A leaving host loses its entry before its vote, so Raft still needs its address. */
     private Optional<Entry> entry(String host) {
-        return state.get().get(Kind.HOSTS.key(host));
+        RegistryState now = state.get();
+        return now.get(Kind.HOSTS.key(host)).or(() -> now.get(HostDirectory.FORMER + host));
     }
 
     static String api(HostAddress address) {

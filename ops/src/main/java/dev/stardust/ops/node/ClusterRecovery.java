@@ -80,7 +80,7 @@ final class ClusterRecovery implements AutoCloseable {
         }
         List<Peers.Peer> responding = peers.responding(missed);
         if (!responding.isEmpty() || !hasQuorum) {
-            new AddressExchange(session, keys).compareWith(responding);
+            new AddressExchange(session, keys).compareWith(missed, responding);
         }
         try {
             for (Peers.Peer peer : responding) {
@@ -117,7 +117,11 @@ final class ClusterRecovery implements AutoCloseable {
         }
         LOG.warn("the cluster was recovered: this node is joining the new cluster state at {}", address);
         // A restored state may have a former address of this host.
-        new AddressExchange(session, keys).compareWith(List.of(new Peers.Peer(standing.host(), address, standing)));
+        new AddressExchange(session, keys)
+                .compareWith(Map.of(), List.of(new Peers.Peer(standing.host(), address, standing)));
+        if (session.needsConfirmation()) {
+            return false;
+        }
         session.join(session.identity().inGeneration(standing.generation()), JoinClient.at(keys.client(address)));
         announced = null;
         return true;

@@ -48,6 +48,7 @@ final class ClusterSession implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterSession.class);
     private static final long ADDED_TIMEOUT_MS = 30_000;
     private static final long STARTS_WITHIN_S = 15;
+    private static final String DUPLICATE = "another node was found running as the same host";
 
     private final Settings settings;
     private final NodeKeys keys;
@@ -65,6 +66,11 @@ final class ClusterSession implements AutoCloseable {
     private volatile String formerAddress;
     /** What the other nodes' responses show about why this node cannot rejoin, or null. */
     private volatile String obstacle;
+    /**
+     * Why this node may be a copy of another one, or null. Such a node keeps its Raft store closed, because outgoing
+     * connections alone could win it an election.
+     */
+    private volatile String suspicion;
 
     /**
      * The credentials that the Raft store was opened with. The node may reach the next TLS stage before its other
@@ -77,13 +83,50 @@ final class ClusterSession implements AutoCloseable {
         this.keys = keys;
         this.identity = identity;
         this.launcher = launcher;
-        formerAddress = StoredMembership.read(settings.data())
+        Optional<StoredMembership> membership = StoredMembership.read(settings.data());
+        formerAddress = membership
                 .map(StoredMembership::address)
                 .filter(stored -> !stored.equals(AddressBook.api(address())))
                 .orElse(null);
         if (formerAddress != null) {
             LOG.warn("this host's {}", addressChange(formerAddress));
         }
+        if (fingerprint().isRefused()) {
+            suspicion = DUPLICATE;
+        } else if (formerAddress != null
+                && membership.orElseThrow().hasPeers()
+                && !fingerprint().matches()) {
+            suspicion = "its " + addressChange(formerAddress) + ", and its data directory may be a copy";
+        }
+    }
+
+    private DataFingerprint fingerprint() {
+        return new DataFingerprint(
+                settings.data(), identity.raftFolder(settings.data()).resolve("fingerprint"), Path.of("/"));
+    }
+
+    boolean needsConfirmation() {
+        return suspicion != null;
+    }
+
+    /** Keeps this node out of its cluster until {@link #confirm}. Takes no lock, like {@link #handleRemoval}. */
+    void handleDuplicate() {
+        suspicion = DUPLICATE;
+        fingerprint().refuse();
+        LOG.warn("{}", waitingText());
+        RaftRegistry open = registry;
+        if (open != null && member == null) {
+            open.close();
+        }
+    }
+
+    /** Records the operator's confirmation that no other node runs as this host, and returns the host's name. */
+    synchronized String confirm() throws IOException {
+        stopComponents();
+        fingerprint().accept();
+        suspicion = null;
+        waitForMajority();
+        return settings.name();
     }
 
     AddressBook addresses() {
@@ -105,6 +148,12 @@ final class ClusterSession implements AutoCloseable {
 
     /** Suggests a recovery only if nothing indicates that the voters still exist. */
     private String waitingText() {
+        String why = suspicion;
+        if (why != null) {
+            return "this node does not rejoin its cluster: " + why
+                    + ". If no other copy of the data directory will ever run again, run 'stardust cluster reconnect "
+                    + AddressBook.api(address()) + "' against this node. Otherwise stop this node";
+        }
         Optional<String> known = Optional.ofNullable(obstacle);
         return "this node is waiting for a majority of the voters"
                 + formerAddress()
@@ -112,7 +161,7 @@ final class ClusterSession implements AutoCloseable {
                                 former -> ", and its " + addressChange(former) + ". "
                                         + known.orElse(
                                                 "Start the other nodes. If their addresses have changed too, run 'stardust cluster reconnect HOST:PORT...' with the new ones"))
-                        .or(() -> known.map(why -> ". " + why))
+                        .or(() -> known.map(cause -> ". " + cause))
                         .orElse(": start their nodes, or run 'stardust cluster recover' if they are permanently lost");
     }
 
@@ -205,13 +254,21 @@ final class ClusterSession implements AutoCloseable {
     /** Rejoins the node's cluster. Without a quorum, it returns and leaves the node waiting for one. */
     synchronized void resume() throws IOException, InterruptedException {
         keys.requireSafe();
+        if (needsConfirmation()) {
+            LOG.warn("{}", waitingText());
+            waitForMajority();
+            return;
+        }
         try {
             startMember(open(identity, RaftSettings::joining, true));
         } catch (IOException e) {
             if (left.isCompletedExceptionally()) {
                 return; // That future carries the reason.
             }
-            if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
+            if (closed
+                    || !(needsConfirmation()
+                            || e.getCause() instanceof RegistryException
+                            || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
             LOG.warn("{}", waitingText());
@@ -220,7 +277,9 @@ final class ClusterSession implements AutoCloseable {
     }
 
     private void waitForMajority() throws IOException {
-        open(identity, RaftSettings::joining, true);
+        if (!needsConfirmation()) {
+            open(identity, RaftSettings::joining, true);
+        }
         waitingForQuorum = true;
     }
 
@@ -242,7 +301,11 @@ final class ClusterSession implements AutoCloseable {
 
     /** Rejoins if the node was waiting for a quorum and there is now a leader. */
     synchronized void retry() throws IOException, InterruptedException {
-        if (waitingForQuorum && registry != null && registry.leader().isPresent()) {
+        if (needsConfirmation()) {
+            if (registry != null) {
+                stopAndAwaitRecovery();
+            }
+        } else if (waitingForQuorum && registry != null && registry.leader().isPresent()) {
             try {
                 restart();
             } catch (IOException | RuntimeException e) {
@@ -361,6 +424,7 @@ final class ClusterSession implements AutoCloseable {
             throw e;
         }
         identity = next;
+        suspicion = null; // Only a restore by the operator brings a suspected copy here.
         try {
             startMember(registry);
         } catch (IOException | RuntimeException e) {
@@ -388,6 +452,9 @@ final class ClusterSession implements AutoCloseable {
         }
         KeyEntries.id(open.now()).ifPresent(hostKeys()::repairMark);
         obstacle = null;
+        if (!needsConfirmation()) {
+            fingerprint().accept();
+        }
         if (formerAddress != null) {
             NodeAddressFile.replace(identity.raftFolder(settings.data()), AddressBook.api(address()));
             member.keepers().events().add("host", settings.name(), "its " + addressChange(formerAddress));

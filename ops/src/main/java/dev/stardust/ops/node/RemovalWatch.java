@@ -3,6 +3,7 @@ package dev.stardust.ops.node;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Asks the other hosts, while a node starts, whether it was removed from the cluster. Its own copy of the cluster state
@@ -22,11 +23,12 @@ final class RemovalWatch implements AutoCloseable {
     }
 
     private void poll() {
-        List<Peers.Peer> answering = peers.responding(peers.others());
+        Map<String, String> others = peers.others();
+        List<Peers.Peer> answering = peers.responding(others);
         if (answering.stream().anyMatch(peer -> peer.standing().removed())) {
             session.handleRemoval();
             close();
-        } else if (new AddressExchange(session, peers.keys()).compareWith(answering)
+        } else if (new AddressExchange(session, peers.keys()).compareWith(others, answering)
                 && session.formerAddress().isEmpty()
                 && answering.stream().anyMatch(peer -> peer.standing().member())) {
             close();
