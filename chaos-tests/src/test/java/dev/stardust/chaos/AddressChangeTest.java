@@ -87,6 +87,7 @@ class AddressChangeTest {
                     at(third).get("/cluster/standing").path("generation").asText());
 
             // The last removal needs the vote of a host that is no longer at its joining address.
+            at(third).out("volume rm data");
             at(first).out("node leave");
             at(second).out("node leave");
             at(third).out("cluster set lease 40");
