@@ -33,7 +33,8 @@ final class TalkingNode {
      */
     public static void main(String[] args) throws Exception {
         FakeRegistry registry = new FakeRegistry();
-        for (int i = 0; i < args.length; i += 2) {
+        // This node registers last. As the oldest, it would form its own cluster if the others responded late.
+        for (int i = args.length - 2; i >= 0; i -= 2) {
             enter(registry, args[i], Integer.parseInt(args[i + 1]));
         }
         ClusterNode<Void> node = start(registry, args[0], Integer.parseInt(args[1]), answer -> {});
