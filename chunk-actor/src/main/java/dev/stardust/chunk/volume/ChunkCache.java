@@ -2,6 +2,7 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Queue;
@@ -16,8 +17,6 @@ import java.util.concurrent.locks.ReentrantLock;
  */
 final class ChunkCache {
     static final int SLOTS = 64;
-
-    private static final long RETRY_NS = 100_000;
 
     /** Loads an extent's bytes to an address. */
     @FunctionalInterface
@@ -57,7 +56,7 @@ final class ChunkCache {
         while (true) {
             Slot slot = slot(extent);
             if (slot == null) {
-                LockSupport.parkNanos(RETRY_NS);
+                LockSupport.parkNanos(RetryPolicy.FAST.delay().toNanos());
                 continue;
             }
             // While another thread loads this extent, the time is better spent on the following ones.
