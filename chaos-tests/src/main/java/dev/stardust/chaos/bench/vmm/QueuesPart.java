@@ -1,15 +1,14 @@
 package dev.stardust.chaos.bench.vmm;
 
+import dev.stardust.chaos.lab.cases.SilentNetwork;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.hypervisor.libc.EventFd;
 import dev.stardust.hypervisor.virtio.QueueWorker;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockSettings;
-import dev.stardust.hypervisor.virtio.net.NetBackend;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.hypervisor.virtio.net.NetSettings;
 import java.io.IOException;
@@ -59,42 +58,6 @@ final class QueuesPart {
         public void close() {}
     }
 
-    private record DiscardingNetwork(EventFd readable, EventFd writable) implements NetBackend {
-        @Override
-        public long offloads() {
-            return 0;
-        }
-
-        @Override
-        public void useOffloads(long features) {}
-
-        @Override
-        public int readableFd() {
-            return readable.fd();
-        }
-
-        @Override
-        public int writableFd() {
-            return writable.fd();
-        }
-
-        @Override
-        public int read(long address, int length) {
-            return 0;
-        }
-
-        @Override
-        public int write(long vectors, int count) {
-            return RingDriver.FRAME_BYTES;
-        }
-
-        @Override
-        public void close() {
-            readable.close();
-            writable.close();
-        }
-    }
-
     void measure(Report report) {
         report.add("## Device queues");
         report.add(METHOD);
@@ -102,8 +65,7 @@ final class QueuesPart {
         try (QueueWorker worker = new QueueWorker("virtio-bench");
                 RingDriver slow = disk(DELAY_NS, worker);
                 RingDriver fast = disk(0, worker);
-                RingDriver network = new RingDriver(
-                        new NetDevice(new DiscardingNetwork(new EventFd(), new EventFd()), card), worker)) {
+                RingDriver network = new RingDriver(new NetDevice(new SilentNetwork(), card), worker)) {
             ReportTable depths = new ReportTable("", "1 in flight", "16 in flight", "ratio");
             row(depths, "slow disk", rate(slow, 1), rate(slow, 16));
             row(depths, "fast disk", rate(fast, 1), rate(fast, 16));

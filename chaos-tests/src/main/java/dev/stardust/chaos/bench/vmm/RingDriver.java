@@ -11,7 +11,7 @@ import java.util.function.BooleanSupplier;
 
 /** Drives the queue of a disk or the transmit queue of a network card as a guest would, without a vCPU. */
 final class RingDriver implements AutoCloseable {
-    static final int FRAME_BYTES = 100;
+    private static final int FRAME_BYTES = 100;
 
     // Registers of virtio-mmio (virtio 1.2, section 4.2.2).
     private static final int DRIVER_FEATURES = 0x20;

@@ -1,11 +1,13 @@
 package dev.stardust.chaos.lab.cases;
 
-import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.EventFd;
 import dev.stardust.hypervisor.virtio.net.NetBackend;
+import org.agrona.concurrent.UnsafeBuffer;
 
-/** A network backend that drops every frame and receives none. */
-final class SilentNetwork implements NetBackend {
+/** A network backend that accepts and discards every frame, and receives none. */
+public final class SilentNetwork implements NetBackend {
+    private static final int VECTOR_BYTES = 16;
+
     private final EventFd readable = new EventFd();
     private final EventFd writable = new EventFd();
 
@@ -34,7 +36,12 @@ final class SilentNetwork implements NetBackend {
 
     @Override
     public int write(long vectors, int count) {
-        return -Errno.ENODEV;
+        UnsafeBuffer buffer = new UnsafeBuffer(vectors, count * VECTOR_BYTES);
+        long bytes = 0;
+        for (int i = 0; i < count; i++) {
+            bytes += buffer.getLong(i * VECTOR_BYTES + Long.BYTES);
+        }
+        return (int) bytes;
     }
 
     @Override
