@@ -24,8 +24,36 @@ run_package() { # [deb|tar]
     exit 6
   fi
   build_for_package
-  write_packages "$root/target/packages" "${formats[@]}"
+  update_packages "$root/target/packages" "${formats[@]}"
 }
+
+# Writes only the packages that are missing or outdated, so that the parts of a soak share them.
+update_packages() { # directory, formats...
+  local format inputs outdated=()
+  inputs=$(package_inputs)
+  for format in "${@:2}"; do
+    if stamp_matches "$1/.$format-inputs" "$inputs $(files_state "$1"/stardust*."$format"*)"; then
+      echo "$1"/stardust*."$format"*
+    else
+      outdated+=("$format")
+    fi
+  done
+  [ "${#outdated[@]}" -gt 0 ] || return 0
+  write_packages "$1" "${outdated[@]}"
+  for format in "${outdated[@]}"; do
+    echo "$inputs $(files_state "$1"/stardust*."$format"*)" >"$1/.$format-inputs"
+  done
+}
+
+# The build rewrites the file classpath, which therefore stands for all its other output.
+package_inputs() {
+  source_commit
+  getconf GNU_LIBC_VERSION
+  files_state "$program"/{classpath,ops-*.jar,lib} "$class_lists"/*.classes "$(jdk_bin)"/../{bin,jmods,lib} \
+    "$root"/{LICENSE,README.md,CHANGELOG.md,docs,examples,packaging,scripts}
+}
+
+jdk_bin() { dirname "$(readlink -f "$(command -v "$java")")"; }
 
 run_install() { # options of packaging/install
   # shellcheck source=/dev/null
@@ -111,7 +139,7 @@ add_class_archives() {
 
 add_runtime() {
   local jlink modules
-  jlink=$(dirname "$(readlink -f "$(command -v "$java")")")/jlink
+  jlink=$(jdk_bin)/jlink
   modules=$(awk '/^j/ { print $1 }' "$root/packaging/modules.txt" | paste -sd,)
   "$jlink" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --add-modules "$modules" --no-header-files --no-man-pages \
     --strip-native-debug-symbols=exclude-debuginfo-files --output "$tree/runtime"

@@ -9,6 +9,7 @@ source "$root/scripts/jvm.sh"
 
 readonly LIB="$root/ops/target/lib"
 readonly STAMP="$root/ops/target/stardust-build"
+readonly TESTS_STAMP="$root/chaos-tests/target/stardust-build"
 readonly WITHOUT_QEMU="$root/ops/target/archives/without-qemu"
 
 # Compares the times of files, not of directories: an editor's swap file must not cause a build.
@@ -19,12 +20,10 @@ newer_sources() { # stamp, path patterns...
 }
 
 main_sources() {
-  local module
-  for module in hypervisor-native cluster chunk-actor vm-actor migration scheduler ops; do
-    printf '%s\n' "$root/$module/src/main"
+  local path
+  for path in "$root"/{hypervisor-native,cluster,chunk-actor,vm-actor,migration,scheduler,ops}/src/*; do
+    [[ $path == */src/test ]] || printf '%s\n' "$path"
   done
-  printf '%s\n' "$root"/ops/src/{client,dashboard,launcher}
-  printf '%s\n' "$root/hypervisor-native/src/guest" "$root"/vm-actor/src/{agent,container,memory,qemu} "$root/migration/src/pages"
 }
 
 built() { [ -e "$STAMP" ]; }
@@ -43,7 +42,7 @@ build() { # [command...]
   echo "stardust: building (the first build downloads libraries from Maven Central and npm)"
   local start=$SECONDS
   # Maven leaves the jars of other versions behind, and they would get on the class path.
-  rm -f "$STAMP" "$program"/ops-*.jar "$LIB"/*.jar
+  rm -f "$STAMP" "$TESTS_STAMP" "$program"/ops-*.jar "$LIB"/*.jar
   (cd "$root" && mvn -B -q -T 2 -Dmaven.test.skip=true -pl ops -am package) || {
     echo "stardust: the build failed; run: mvn -B -DskipTests -pl ops -am package" >&2
     exit 1
@@ -59,11 +58,26 @@ build() { # [command...]
   return "$status"
 }
 
-# The demo's checks, the soaks and the benchmarks live in chaos-tests.
-build_tests() {
-  preflight_owner "$program"
-  (cd "$root" && mvn -B -q -T 2 -DskipTests -pl chaos-tests -am package)
+# Prints a hash that changes when a file below these paths is added, changed or removed.
+files_state() { # paths...
+  { find "$@" -type f -printf '%p %s %m %T@\n' 2>/dev/null || true; } | LC_ALL=C sort | sha256sum
 }
+
+stamp_matches() { [ -e "$1" ] && [ "$(<"$1")" = "$2" ]; } # stamp, content
+
+# The demo's checks, the soaks and the benchmarks live in chaos-tests. Runs Maven only if a source has changed or a
+# module was cleaned, so that the parts of a soak share one build.
+build_tests() {
+  local sources
+  preflight_owner "$program"
+  sources=$(files_state "$root"/{.mvn,pom.xml} "$root"/*/{pom.xml,src})
+  ! stamp_matches "$TESTS_STAMP" "$sources $(class_directories)" || return 0
+  rm -f "$TESTS_STAMP"
+  (cd "$root" && mvn -B -q -T 2 -DskipTests -pl chaos-tests -am package) || return
+  echo "$sources $(class_directories)" >"$TESTS_STAMP"
+}
+
+class_directories() { echo "$root"/*/target/{classes,test-classes}; }
 
 # Prints the commit for --version. A source archive has none, even if it was unpacked inside another repository.
 source_commit() {

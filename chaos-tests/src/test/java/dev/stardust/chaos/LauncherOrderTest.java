@@ -24,7 +24,10 @@ class LauncherOrderTest {
             apt-cache() { return 1; }
             id() { echo 0; }
             preflight_machine() { :; }; preflight_kvm() { :; }; preflight_build() { :; }; run_java() { :; }
-            mvn() { mkdir -p ops/target; }
+            mvn() {
+              mkdir -p {ops,chaos-tests}/target/classes
+              [[ $* != *chaos-tests* ]] || { echo tests >>builds; [ -z "${BROKEN:-}" ]; }
+            }
             java=mock_java
             mock_java() {
               case "$*" in
@@ -37,7 +40,15 @@ class LauncherOrderTest {
               esac
             }
             MOCKS
-            echo 'write_packages() { [ -s "$class_lists/worker.classes" ]; }' >>packaging/package.sh
+            cat >>packaging/package.sh <<'MOCKS'
+            write_packages() {
+              [ -s "$class_lists/worker.classes" ]
+              mkdir -p "$1"
+              echo package | tee -a builds >"$1/stardust-1.tar.gz"
+            }
+            MOCKS
+            mkdir -p docs ops/src/test
+            touch ops/src/test/old
             s() { ./stardust "$@"; }
             """;
 
@@ -54,6 +65,24 @@ class LauncherOrderTest {
     })
     void trainingRunIsRepeatedOnlyWhenThatHelps(String commands, String runs, @TempDir Path directory)
             throws IOException {
+        assertEquals(runs, run(commands, directory, "runs"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "s chaos; touch docs/new; s soak kills, tests",
+        "s chaos; echo edit >ops/src/test/old; s chaos; rm ops/src/test/old; s chaos, tests tests tests",
+        "s chaos; rmdir ops/target/classes; s chaos, tests tests",
+        "BROKEN=1 s chaos || s chaos, tests tests",
+        "s package tar; s chaos; s package tar | grep stardust-1.tar.gz, package tests",
+        "s package tar; touch docs/new; s package tar; rm target/packages/*; s package tar, package package package",
+        "s package tar; rm ops/target/stardust-build; s package tar, package package"
+    })
+    void buildIsRepeatedOnlyAfterAChange(String commands, String builds, @TempDir Path directory) throws IOException {
+        assertEquals(builds, run(commands, directory, "builds"));
+    }
+
+    private static String run(String commands, Path directory, String log) throws IOException {
         External.run(
                 120,
                 List.of(
@@ -63,6 +92,6 @@ class LauncherOrderTest {
                         "bash",
                         Installation.home().toAbsolutePath().toString(),
                         directory.toString()));
-        assertEquals(runs, String.join(" ", Files.readAllLines(directory.resolve("runs"))));
+        return String.join(" ", Files.readAllLines(directory.resolve(log)));
     }
 }
