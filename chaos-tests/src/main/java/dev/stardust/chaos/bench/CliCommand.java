@@ -59,7 +59,7 @@ final class CliCommand implements Callable<Integer>, Need.Declared {
             teardown.add(() -> LocalCluster.deleteTree(directory));
             CliBench today = CliBench.stardust(Version.today(), directory.resolve("a"), teardown);
             CliBench older = CliBench.stardust(
-                    from == null ? Version.build(Version.PREVIOUS, directory.resolve("built")) : Version.in(from),
+                    from == null ? Version.released(Version.PREVIOUS) : Version.in(from),
                     directory.resolve("b"),
                     teardown);
             List<CliBench> order = new ArrayList<>(List.of(today, older));

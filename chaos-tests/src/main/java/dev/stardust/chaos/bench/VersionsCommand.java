@@ -70,7 +70,7 @@ final class VersionsCommand implements Callable<Integer>, Need.Declared {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-versions-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version other = from == null ? Version.build(Version.FIRST, folder.resolve("built")) : Version.in(from);
+            Version other = from == null ? Version.released(Version.FIRST) : Version.in(from);
             Side older = new Side(other, teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("a")))));
             Side today = new Side(
                     Version.today(), teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("b")))));

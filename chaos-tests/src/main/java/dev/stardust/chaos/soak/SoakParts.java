@@ -13,6 +13,10 @@ import java.util.stream.Stream;
 
 /** Divides all long tests into parts that are each meant to take about 30 minutes or less on a slow machine with two cores. */
 final class SoakParts {
+    /** The parts of {@code soak core}, which must finish within 150 minutes on such a machine. */
+    static final List<String> CORE = List.of(
+            "upgrade-" + Version.LATEST, "kills", "chaos", "packages-tutorial", "kvm-migrate", "tests-compose-shop");
+
     private static final String TEST_SOURCES = "src/test/java/dev/stardust";
 
     /**
@@ -85,10 +89,20 @@ final class SoakParts {
         parts.addAll(kvmParts());
         Version.RELEASED.forEach(
                 release -> parts.add(SoakPart.of("upgrade-" + release, "soak upgrade --only " + release)));
-        Stream.of(PackagesCommand.Part.values())
-                .map(part -> part.name().toLowerCase(Locale.ROOT))
-                .forEach(source -> parts.add(SoakPart.of("packages-" + source, "soak packages --only " + source)));
+        Stream.of(PackagesCommand.Part.values()).map(SoakParts::packagePart).forEach(parts::add);
         return parts;
+    }
+
+    private static SoakPart packagePart(PackagesCommand.Part source) {
+        String name = source.name().toLowerCase(Locale.ROOT);
+        SoakPart part = SoakPart.of("packages-" + name, "soak packages --only " + name);
+        return switch (source) {
+            // Every package contains the manual, but only lintian examines it.
+            case DEB -> part.reading("docs/", "README.md", "CHANGELOG.md");
+            case TUTORIAL -> part.reading("docs/tutorial.md");
+            case GIT, README -> part.cloningHead();
+            case TAR, DEBIAN13, CGROUP2 -> part;
+        };
     }
 
     private static List<SoakPart> kvmParts() {
@@ -99,6 +113,7 @@ final class SoakParts {
                         .orElse(List.of(step.name())))
                 .distinct()
                 .map(steps -> SoakPart.of("kvm-" + steps.get(0), "soak kvm --steps " + String.join(",", steps)))
+                .map(part -> part.name().equals("kvm-readme") ? part.reading("README.md") : part)
                 .toList();
     }
 

@@ -23,11 +23,8 @@ final class SoakResults {
         }
     }
 
-    record Result(String commit, Outcome outcome, long seconds) {
-        boolean passedOn(String current) {
-            return outcome == Outcome.PASSED && commit.equals(current);
-        }
-    }
+    /** @param fingerprint the {@link Checkout#fingerprint} of the part when it ran */
+    record Result(String commit, Outcome outcome, long seconds, String fingerprint) {}
 
     private final Path directory;
 
@@ -46,7 +43,10 @@ final class SoakResults {
         }
         String[] fields = Files.readString(file).strip().split(" ");
         try {
-            return Optional.of(new Result(fields[0], Outcome.valueOf(fields[1]), Long.parseLong(fields[2])));
+            // Results of version 0.3 have no fingerprint, and count as outdated.
+            String fingerprint = fields.length > 3 ? fields[3] : "";
+            return Optional.of(
+                    new Result(fields[0], Outcome.valueOf(fields[1]), Long.parseLong(fields[2]), fingerprint));
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new ToolException(ToolException.INTERNAL, file + " is damaged: delete it to run the part again", e);
         }
@@ -56,7 +56,7 @@ final class SoakResults {
     void put(SoakPart part, Result result) throws IOException {
         Path next = Files.writeString(
                 directory.resolve(part.name() + ".next"),
-                result.commit() + " " + result.outcome() + " " + result.seconds() + "\n",
+                result.commit() + " " + result.outcome() + " " + result.seconds() + " " + result.fingerprint() + "\n",
                 StandardOpenOption.CREATE,
                 StandardOpenOption.TRUNCATE_EXISTING,
                 StandardOpenOption.SYNC);

@@ -1,6 +1,5 @@
 package dev.stardust.chaos.soak;
 
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
@@ -23,60 +22,49 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
-/** Runs the parts of {@code soak all} in a git checkout, one at a time, and reports their results. */
+/** Runs soak parts in a git checkout, one at a time, and reports their results. */
 final class SoakRun {
-    private static final int GIT_S = 60;
-
     /** The time that a stopped part gets to remove its nodes, namespaces and mounts. */
     private static final Duration CLEANUP_LIMIT = Duration.ofSeconds(60);
 
     private static final int CLEANUP_POLL_MS = 50;
 
-    /** Prints the commit. If the files differ from it, a plus sign and a hash of the differences follow. */
-    private static final String DESCRIBE =
-            """
-            cd "$1" && commit=$(git rev-parse --short=8 HEAD) || exit
-            printf %s "$commit"
-            [ -n "$(git status --porcelain)" ] || exit 0
-            printf +
-            { git diff --binary HEAD; git ls-files -oz --exclude-standard | xargs -0r sha256sum --; } | sha256sum | cut -c1-6
-            """;
-
+    private final String name;
     private final Path home;
     private final List<SoakPart> parts;
     private final Duration limit;
     private final PrintStream out;
     private final SoakResults results;
-    private final String commit;
+    private Checkout checkout;
 
-    /** @param limit a part that takes longer is stopped, and has failed */
-    SoakRun(Path home, List<SoakPart> parts, Duration limit, PrintStream out) throws IOException {
+    /**
+     * @param name the subcommand of {@code soak}, which also names the report
+     * @param limit a part that takes longer is stopped, and has failed
+     */
+    SoakRun(String name, Path home, List<SoakPart> parts, Duration limit, PrintStream out) throws IOException {
+        this.name = name;
         this.home = home;
         this.parts = parts;
         this.limit = limit;
         this.out = out;
-        commit = describe();
+        checkout = new Checkout(home);
         results = new SoakResults(home.resolve("target/reports/soak-all"));
     }
 
-    private String describe() {
-        try {
-            return External.run(GIT_S, List.of("sh", "-c", DESCRIBE, "sh", home.toString()))
-                    .strip();
-        } catch (ToolException e) {
-            throw new ToolException(
-                    ToolException.REFUSED, "cannot find the commit of " + home + ": run 'soak all' in a git clone", e);
-        }
+    /** Returns the latest outcome of a part, unless a file that the part depends on has changed since. */
+    private Optional<Outcome> validOutcome(SoakPart part) throws IOException {
+        String fingerprint = checkout.fingerprint(part);
+        return results.of(part)
+                .filter(result -> result.fingerprint().equals(fingerprint))
+                .map(Result::outcome);
     }
 
-    /** Returns the parts that have not passed on this commit. Parts that have already failed on it come last. */
+    /** Returns the parts that have not passed with the current files. Parts that have failed with them come last. */
     List<SoakPart> pending() throws IOException {
         List<SoakPart> untried = new ArrayList<>();
         List<SoakPart> failed = new ArrayList<>();
         for (SoakPart part : parts) {
-            Optional<Outcome> outcome = results.of(part)
-                    .filter(result -> result.commit().equals(commit))
-                    .map(Result::outcome);
+            Optional<Outcome> outcome = validOutcome(part);
             if (outcome.orElse(Outcome.INTERRUPTED) == Outcome.INTERRUPTED) {
                 untried.add(part);
             } else if (outcome.get() != Outcome.PASSED) {
@@ -89,15 +77,18 @@ final class SoakRun {
     /** Runs a part, records its result, and returns whether it passed. */
     boolean run(SoakPart part) throws IOException, InterruptedException {
         out.println(part.name() + ": running; the log is " + home.relativize(results.log(part)));
-        results.put(part, new Result(commit, Outcome.INTERRUPTED, 0));
+        String commit = checkout.commit();
+        String fingerprint = checkout.fingerprint(part);
+        results.put(part, new Result(commit, Outcome.INTERRUPTED, 0, fingerprint));
         long startNs = System.nanoTime();
         Outcome outcome = execute(part);
         long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs);
+        checkout = new Checkout(home);
         ToolException.require(
-                describe().equals(commit),
-                "the checkout changed while " + part.name() + " ran, so its result belongs to no commit. Edit in"
-                        + " another clone, and run './stardust soak all' again.");
-        results.put(part, new Result(commit, outcome, seconds));
+                checkout.fingerprint(part).equals(fingerprint),
+                "the checkout changed while " + part.name() + " ran, so its result is not valid. Edit code in"
+                        + " another clone, and run './stardust soak " + name + "' again.");
+        results.put(part, new Result(commit, outcome, seconds, fingerprint));
         out.println(part.name() + ": " + outcome.label() + " after " + time(seconds));
         return outcome == Outcome.PASSED;
     }
@@ -125,7 +116,7 @@ final class SoakRun {
             if (stopped.get()) {
                 throw new ToolException(
                         ToolException.INTERNAL,
-                        part.name() + " was interrupted: './stardust soak all' resumes with it");
+                        part.name() + " was interrupted: './stardust soak " + name + "' resumes with it");
             }
             return process.exitValue() == 0 ? Outcome.PASSED : Outcome.FAILED;
         }
@@ -144,23 +135,27 @@ final class SoakRun {
         processes.forEach(ProcessHandle::destroyForcibly);
     }
 
-    /** Prints and writes the report, and returns whether every part has passed on this commit. */
+    /** Prints and writes the report, and returns whether every part has passed with the current files. */
     boolean report() throws IOException {
+        String commit = checkout.commit();
         ReportTable table = new ReportTable("part", "commit", "result", "time");
         List<String> open = new ArrayList<>();
         List<String> notRunHere = new ArrayList<>();
         for (SoakPart part : parts) {
-            Optional<Result> result = results.of(part);
-            result.ifPresentOrElse(
-                    last -> table.row(part.name(), last.commit(), last.outcome().label(), time(last.seconds())),
-                    () -> table.row(part.name(), "", "never run", ""));
-            if (result.filter(last -> last.passedOn(commit)).isEmpty()) {
+            Optional<Outcome> valid = validOutcome(part);
+            String suffix = valid.isPresent() ? "" : ", outdated";
+            results.of(part)
+                    .ifPresentOrElse(
+                            last -> table.row(
+                                    part.name(), last.commit(), last.outcome().label() + suffix, time(last.seconds())),
+                            () -> table.row(part.name(), "", "never run", ""));
+            if (!valid.equals(Optional.of(Outcome.PASSED))) {
                 open.add(part.name());
             } else if (Files.exists(results.log(part))) {
                 notRunHere.addAll(testsNotRunHere(part));
             }
         }
-        Report report = new Report("soak-all", "All long tests", "./stardust soak all", out)
+        Report report = new Report("soak-" + name, "Long tests: " + name, "./stardust soak " + name, out)
                 .add(MachineDescription.text())
                 .add(table);
         if (!notRunHere.isEmpty()) {
@@ -168,7 +163,8 @@ final class SoakRun {
         }
         report.add(
                         open.isEmpty()
-                                ? "All " + parts.size() + " parts have passed on " + commit + "."
+                                ? "All " + parts.size() + " parts have passed, and their results are valid for "
+                                        + commit + "."
                                 : "Not passed on " + commit + ": " + String.join(", ", open))
                 .write(home);
         return open.isEmpty();

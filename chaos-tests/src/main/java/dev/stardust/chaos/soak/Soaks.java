@@ -12,7 +12,8 @@ public final class Soaks {
     /** Returns the commands by name. */
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
-        all.put("all", new AllCommand());
+        all.put("all", new PartsCommand.All());
+        all.put("core", new PartsCommand.Core());
         all.put("hostile", new HostileCommand());
         all.put("kills", new KillsCommand());
         all.put("kvm", new KvmCommand());

@@ -9,11 +9,11 @@ import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.GuestThread;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable.Found;
 import dev.stardust.vm.actor.TestGuest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,7 +23,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -34,10 +33,10 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak upgrade --only " + Version.PREVIOUS,
-        description =
-                "Test a rolling upgrade from older versions of Stardust, and check that the guests keep" + " running.")
+        description = "Test a rolling upgrade from older versions of Stardust, and check that the guests keep running."
+                + " The upgrade from 0.3 needs root.")
 final class UpgradeCommand implements Callable<Integer>, Need.Declared {
-    private static final int START_MS = 180_000;
+    private static final String OLDER_HOST = "runs an older Stardust version";
     private static final int BEAT_MS = 30_000;
     private static final String LINUX = "linux";
     private static final String SLEEPER = "sleeper";
@@ -46,8 +45,8 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description = "Use this built checkout of version " + Version.FIRST + ", " + Version.PREVIOUS + " or "
-                    + Version.LATEST + "; may be repeated. A version without a checkout is built, which takes minutes.")
+            description = "Use this built checkout of an earlier release; may be repeated (default: build each release"
+                    + " once, in ~/.cache/stardust/releases).")
     private List<Path> from = new ArrayList<>();
 
     @Option(
@@ -57,17 +56,15 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
                     "Upgrade only from this version, given by its name or commit (default: from each earlier version).")
     private String only;
 
-    private final Map<String, Version> versions = new HashMap<>();
     private final ReportTable steps = new ReportTable("from", "step", "ms");
-    private LocalCluster cluster;
-    private Version today;
+    private UpgradeCluster cluster;
     private String release;
     private String kernel;
     private int deployments;
 
     @Override
     public Stream<Need> needs() {
-        return Stream.of(Need.LINUX, Need.GIT);
+        return Stream.of(Need.LINUX, Need.WIREGUARD, Need.GIT);
     }
 
     @Override
@@ -77,12 +74,17 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             throw new ToolException(
                     ToolException.USAGE, "--only must be one of " + Version.RELEASED + ", not '" + only + "'");
         }
+        if (releases.contains(Version.LATEST) && !ProcessUser.isRoot()) {
+            throw new ToolException(
+                    ToolException.REFUSED,
+                    "cannot test the upgrade from " + Version.LATEST + ": its cluster network needs root. Run this"
+                            + " command with sudo, or select another version with --only.");
+        }
         Map<String, Version> built = builtCheckouts();
         String machine = MachineDescription.text();
-        today = Version.today();
         for (String next : releases) {
             release = next;
-            testFrom(built.get(release));
+            testFrom(built.containsKey(release) ? built.get(release) : Version.released(release));
         }
         new Report("soak-upgrade", "Upgrade of a running cluster", "./stardust soak upgrade", System.out)
                 .add(machine)
@@ -111,38 +113,34 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         return built;
     }
 
-    /** @param built null to build the release first */
-    private void testFrom(Version built) throws IOException {
+    private boolean releaseIsAtLeast(String other) {
+        return Version.RELEASED.indexOf(release) >= Version.RELEASED.indexOf(other);
+    }
+
+    private void testFrom(Version older) throws IOException {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-upgrade-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version older = built == null ? Version.build(release, folder.resolve(release)) : built;
-            JavaCompatibility java = new JavaCompatibility(today, folder);
+            JavaCompatibility java = new JavaCompatibility(Version.today(), folder);
             if (release.equals(Version.FIRST)) {
-                step("a program that embeds nodes runs with the current jars", () -> {
-                    java.runEmbeddingProgram(older);
-                    return null;
-                });
+                step("a program that embeds nodes runs with the current jars", () -> java.runEmbeddingProgram(older));
             } else {
-                step("japicmp finds no incompatible change", () -> {
-                    java.compareJars(
-                            older, release.equals(Version.LATEST) ? JavaCompatibility.SUPPORTED_API : List.of());
-                    return null;
-                });
+                List<String> kept = releaseIsAtLeast("0.2") ? JavaCompatibility.SUPPORTED_API : List.of();
+                step("japicmp finds no incompatible change", () -> java.compareJars(older, kept));
             }
             kernel = TestGuest.extract(folder).toString();
-            cluster = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));
+            cluster = teardown.add(
+                    new UpgradeCluster(Files.createDirectory(folder.resolve("nodes")), releaseIsAtLeast("0.3")));
             upgrade(older);
         }
     }
 
     private void upgrade(Version older) throws IOException {
         int ports = LocalCluster.freePortBase(3);
-        Member first = start("node-1", ports, older);
-        Member second = start("node-2", ports + 10, older);
-        run(first, "cluster", "init");
-        join(second, first);
-        run(first, "image", "build", "busybox");
+        Member first = cluster.start("node-1", ports, older);
+        Member second = cluster.start("node-2", ports + 10, older);
+        cluster.init(first);
+        cluster.join(second, first);
         run(
                 first,
                 "run",
@@ -156,51 +154,55 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
                 "busybox",
                 "sleep",
                 "1000000");
-        if (release.equals(Version.LATEST)) {
+        if (releaseIsAtLeast("0.2")) {
             leaveIdleVms(first);
         }
+        UpgradeApplication application = releaseIsAtLeast("0.3") ? new UpgradeApplication(cluster, first) : null;
         runGuest(first, "one", first);
         runGuest(first, "two", second);
 
-        Member secondNow = step("upgrade node-2 while an old node is the leader", () -> replace(second, "two"));
-        step("an upgraded node works with the old leader", () -> workTogether(secondNow, first));
-        step("fields that the old leader would ignore are refused", () -> refusesNewFields(secondNow));
-        Member third = start("node-3", ports + 20, older);
-        step("an old node joins through an upgraded node", () -> join(third, secondNow));
+        step("upgrade node-2 while an old node is the leader", () -> replace(second, "two"));
+        step("an upgraded node works with the old leader", () -> workTogether(second, first));
+        step("settings that the old leader would ignore are refused", () -> refusesNewSettings(second));
+        if (application != null) {
+            step("tokens, replicas and their network work across versions", () -> application.requireIntact(second));
+        }
+        Member third = cluster.start("node-3", ports + 20, older);
+        step("an old node joins through an upgraded node", () -> cluster.join(third, second));
         long uptimeS = uptimeS(first);
-        Member firstNow = step("upgrade node-1", () -> replace(first, "one"));
-        require(uptimeS(firstNow) > uptimeS, "the Linux guest did not keep running during the upgrade");
-        step("upgraded nodes work with the last old node", () -> workTogether(firstNow, third));
+        step("upgrade node-1", () -> replace(first, "one"));
+        require(uptimeS(first) > uptimeS, "the Linux guest did not keep running during the upgrade");
+        step("upgraded nodes work with the last old node", () -> workTogether(first, third));
         runGuest(third, "three", third);
-        Member thirdNow = step("upgrade node-3", () -> replace(third, "three"));
-        run(thirdNow, "stop", "three");
-        run(thirdNow, "start", "three");
-        step("all nodes are upgraded and work together", () -> workTogether(firstNow, thirdNow));
+        step("upgrade node-3", () -> replace(third, "three"));
+        run(third, "stop", "three");
+        run(third, "start", "three");
+        step("all nodes are upgraded and work together", () -> workTogether(first, third));
         step("snapshot a guest that still runs in an old worker", () -> {
-            run(firstNow, "snapshot", "create", LINUX);
-            require(uptimeS(firstNow) > uptimeS, "the Linux guest did not keep running after the snapshot");
-            return firstNow;
+            run(first, "snapshot", "create", LINUX);
+            require(uptimeS(first) > uptimeS, "the Linux guest did not keep running after the snapshot");
         });
-        if (release.equals(Version.LATEST)) {
-            step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(firstNow));
+        if (releaseIsAtLeast("0.2")) {
+            step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(first));
+        }
+        if (application != null) {
+            step("tokens, replicas and their network are intact", () -> application.requireIntact(first));
+            step("the old deployment scales, with its stored secret", () -> application.scale(first));
         }
     }
 
-    private Member refusesNewFields(Member upgraded) throws IOException {
+    private void refusesNewSettings(Member upgraded) throws IOException {
+        if (releaseIsAtLeast("0.3")) {
+            UpgradeCluster.requireRefusal(OLDER_HOST, () -> run(upgraded, "cluster", "set", "cpu-baseline", "cluster"));
+            return;
+        }
         for (String field : List.of("freshDisk", "pruneReplicas")) {
             Path file = Files.writeString(
-                    cluster.folder().resolve(field + ".yaml"),
+                    cluster.directory().resolve(field + ".yaml"),
                     "name: early\nvms:\n  - {name: early, kernel: %s, memory: 32MiB, count: 2, %s: true}\n"
                             .formatted(kernel, field));
-            String output;
-            try {
-                output = run(upgraded, "deploy", file.toString());
-            } catch (ToolException e) {
-                output = e.getMessage();
-            }
-            require(output.contains("runs an older Stardust version"), field + " was not refused: " + output);
+            UpgradeCluster.requireRefusal(OLDER_HOST, () -> run(upgraded, "deploy", file.toString()));
         }
-        return upgraded;
     }
 
     /** Leaves a sleeping VM with a file in its memory, and a stopped VM that has changed a file of its layers. */
@@ -211,7 +213,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
                 "import",
                 "--name",
                 LAYERED,
-                DaxImage.write(cluster.folder(), 1).toString());
+                DaxImage.write(cluster.directory(), 1).toString());
         for (String vm : List.of(SLEEPER, LAYERED)) {
             run(asked, "run", "-d", "--name", vm, "--memory", "128MiB", "--host", asked.name(), LAYERED);
         }
@@ -221,32 +223,17 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         run(asked, "stop", LAYERED);
     }
 
-    private Member resumeIdleVms(Member asked) {
+    private void resumeIdleVms(Member asked) {
         run(asked, "wake", SLEEPER);
         String mark = run(asked, "exec", SLEEPER, "cat", "/dev/mark");
         require(mark.equals("resumed\n"), "the sleeping VM lost its memory: " + mark);
         run(asked, "start", LAYERED);
         String linked = run(asked, "exec", LAYERED, "sh", "-c", "echo again >>/srv/sum && cat /srv/link");
         require(linked.equals("changed\nagain\n"), "the layered VM lost a change or a hard link: " + linked);
-        return asked;
     }
 
-    private Member start(String name, int portBase, Version version) throws IOException {
-        Member member = cluster.add(name, "127.0.0.1", portBase, version::node);
-        versions.put(name, version);
-        cluster.start(member);
-        cluster.awaitState(member, "standby", START_MS);
-        return member;
-    }
-
-    private Member join(Member newcomer, Member member) {
-        run(newcomer, "cluster", "join", member.address() + ":" + member.portBase());
-        return newcomer;
-    }
-
-    /** Runs a command with the CLI of the node's own version, and returns its output. */
-    private String run(Member asked, String... words) {
-        return versions.get(asked.name()).run(asked, cluster.tokenFile(), words);
+    private String run(Member asked, String... arguments) {
+        return cluster.run(asked, arguments);
     }
 
     private void runGuest(Member asked, String vm, Member on) {
@@ -254,7 +241,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
     }
 
     private int memoryMib(Member asked, String vm) {
-        return cluster.client(asked).get("/vms/" + vm).path("memoryMib").asInt();
+        return cluster.get(asked, "/vms/" + vm).path("memoryMib").asInt();
     }
 
     private long uptimeS(Member asked) {
@@ -262,30 +249,20 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
                 run(asked, "exec", LINUX, "cat", "/proc/uptime").strip().split(" ")[0]);
     }
 
-    /** Stops a node and starts the current version on its data directory. The given VM must keep running. */
-    private Member replace(Member member, String vm) throws IOException {
+    /** Upgrades a node. The given VM must keep running. */
+    private void replace(Member member, String vm) throws IOException {
         List<GuestThread> threads = GuestThread.of(member.data(), vm);
         require(threads.size() == 1, vm + " should have one vCPU thread, but has " + threads.size());
         long beats = beats(member, vm);
-        for (Found node : LocalCluster.nodeProcesses(member)) {
-            ProcessHandle.of(node.pid()).ifPresent(process -> {
-                process.destroy();
-                process.onExit().join();
-            });
-        }
-        Member now =
-                new Member(member.name(), member.address(), member.portBase(), member.data(), UnaryOperator.identity());
-        versions.put(member.name(), today);
-        cluster.start(now);
-        cluster.awaitState(now, "member", START_MS);
-        LocalCluster.await("the upgraded node lists " + vm + " as running", START_MS, () -> run(now, "ps")
-                .matches("(?s).*\\b" + vm + " +running.*"));
+        cluster.upgrade(member);
+        LocalCluster.await(
+                "the upgraded node lists " + vm + " as running", UpgradeCluster.START_MS, () -> run(member, "ps")
+                        .matches("(?s).*\\b" + vm + " +running.*"));
         require(
                 GuestThread.of(member.data(), vm).equals(threads),
                 vm + " was restarted by the upgrade: its vCPU thread changed");
         LocalCluster.await(vm + " prints more heartbeats", BEAT_MS, () -> beats(member, vm) > beats + 1);
         require(GuestLog.read(member.serialLog(vm)).complaints().isEmpty(), vm + " reported errors in its serial log");
-        return now;
     }
 
     private static long beats(Member member, String vm) {
@@ -296,7 +273,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
     }
 
     /** Runs common user commands through each node, on a VM on the other node. */
-    private Member workTogether(Member one, Member other) throws IOException {
+    private void workTogether(Member one, Member other) throws IOException {
         for (Member asked : List.of(one, other)) {
             Member there = asked.equals(one) ? other : one;
             runGuest(asked, "guest", there);
@@ -315,7 +292,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             run(asked, "rm", "--force", "guest");
             uptimeS(asked);
             String deployment = "web" + ++deployments;
-            Path file = cluster.folder().resolve(deployment + ".yaml");
+            Path file = cluster.directory().resolve(deployment + ".yaml");
             Files.writeString(
                     file,
                     "name: %s\nvms:\n  - {name: %s, kernel: %s, memory: 32MiB, count: 2}\n"
@@ -331,18 +308,16 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             run(there, "rm", "--force", deployment + "-1");
             run(there, "rm", "--force", deployment + "-2");
         }
-        return one;
     }
 
     private interface Step {
-        Member run() throws IOException;
+        void run() throws IOException;
     }
 
-    private Member step(String what, Step step) throws IOException {
+    private void step(String what, Step step) throws IOException {
         System.out.println("from " + release + ": " + what);
         long beganNs = System.nanoTime();
-        Member result = step.run();
+        step.run();
         steps.row(release, what, Long.toString((System.nanoTime() - beganNs) / 1_000_000));
-        return result;
     }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.External;
+import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
@@ -22,16 +23,17 @@ public record Version(Path home, String classPath) {
     /** The release whose public Java types are all kept. */
     public static final String PREVIOUS = "0.1b";
 
-    /** The newest earlier release. Its supported Java API is kept. */
-    static final String LATEST = "0.2";
+    /** The newest earlier release. */
+    static final String LATEST = "0.3";
 
-    /** The names of the releases from which a cluster can be upgraded. */
-    static final List<String> RELEASED = List.of(FIRST, PREVIOUS, LATEST);
+    /** The names of the releases from which a cluster can be upgraded, oldest first. */
+    static final List<String> RELEASED = List.of(FIRST, PREVIOUS, "0.2", LATEST);
 
-    private static final Map<String, String> COMMITS = Map.of(FIRST, "3ffc889", PREVIOUS, "99c1a1f", LATEST, "cab40dc");
+    static final int COMMAND_S = 300;
+
+    private static final Map<String, String> COMMITS =
+            Map.of(FIRST, "3ffc889", PREVIOUS, "99c1a1f", "0.2", "cab40dc", LATEST, "35eb6d87");
     private static final int GIT_S = 120;
-    private static final int BUILD_S = 3_600;
-    private static final int COMMAND_S = 300;
     private static final String ARCHIVE = "-XX:SharedArchiveFile=";
     private static final String HOME = "-Dstardust.home=";
 
@@ -55,12 +57,11 @@ public record Version(Path home, String classPath) {
         return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
     }
 
-    /** Builds a release, such as {@link #FIRST}, from this repository in a new directory, which takes minutes. */
-    public static Version build(String release, Path folder) throws IOException {
-        External.run(GIT_S, List.of("git", "clone", "-q", Installation.home().toString(), folder.toString()));
-        External.run(GIT_S, List.of("git", "-C", folder.toString(), "checkout", "-q", COMMITS.get(release)));
-        External.run(BUILD_S, List.of(folder.resolve("stardust").toString(), "build"));
-        return in(folder);
+    /** Returns a release, such as {@link #FIRST}, from the user's cache. The first use builds it, which takes minutes. */
+    public static Version released(String release) throws IOException {
+        ReleaseCache cache =
+                new ReleaseCache(Installation.home(), BuildCache.folder().resolve("releases"));
+        return in(cache.get(COMMITS.get(release)));
     }
 
     /** Whether its directory is a checkout of this release. */
@@ -90,10 +91,14 @@ public record Version(Path home, String classPath) {
 
     /** Runs this version's CLI against a node and returns the output. Fails if the command fails. */
     public String run(Member asked, Path tokenFile, String... words) {
+        return External.run(COMMAND_S, command(asked, tokenFile, words));
+    }
+
+    List<String> command(Member asked, Path tokenFile, String... words) {
         List<String> command = new ArrayList<>(List.of("env", "STARDUST_TOKEN_FILE=" + tokenFile));
         command.add("STARDUST_NODE=" + asked.address() + ":" + asked.portBase());
         command.add(home.resolve("stardust").toString());
         command.addAll(List.of(words));
-        return External.run(COMMAND_S, command);
+        return command;
     }
 }

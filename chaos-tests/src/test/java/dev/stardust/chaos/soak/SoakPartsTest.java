@@ -2,6 +2,7 @@ package dev.stardust.chaos.soak;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stardust.chaos.Cli;
 import java.io.IOException;
@@ -28,9 +29,10 @@ class SoakPartsTest {
     @Test
     void upgradePartsHaveVersionNamesAndAlsoAcceptCommits() throws IOException {
         List<SoakPart> parts = SoakParts.of(Cli.home());
-        assertEquals(List.of("0.1a", "0.1b", "0.2"), selected(parts, "upgrade"));
-        assertEquals("upgrade-0.2", AllCommand.named(parts, "upgrade-0.2").name());
-        assertEquals("upgrade-0.1b", AllCommand.named(parts, "upgrade-99c1a1f").name());
+        assertEquals(List.of("0.1a", "0.1b", "0.2", "0.3"), selected(parts, "upgrade"));
+        assertEquals("upgrade-0.2", PartsCommand.named(parts, "upgrade-0.2").name());
+        assertEquals(
+                "upgrade-0.1b", PartsCommand.named(parts, "upgrade-99c1a1f").name());
     }
 
     @Test
@@ -47,7 +49,7 @@ class SoakPartsTest {
                 missing.remove(arguments.get(1));
             }
         }
-        assertEquals(Set.of("all"), missing);
+        assertEquals(Set.of("all", "core"), missing);
         assertEquals(parts.size(), parts.stream().map(SoakPart::name).distinct().count());
         assertEquals(
                 KvmSteps.ALL.stream().map(KvmSteps.Step::name).sorted().toList(),
@@ -65,5 +67,50 @@ class SoakPartsTest {
         assertEquals(
                 List.of("dev.stardust.novel.PropertyTest", "dev.stardust.novel.WholeTest"),
                 selected(SoakParts.of(home), "tests"));
+    }
+
+    @Test
+    void coreHasTheLastReleaseAndTheExampleApplication() throws IOException {
+        List<SoakPart> core = new PartsCommand.Core().parts(Cli.home());
+        assertEquals("upgrade-0.3", PartsCommand.named(core, "upgrade-35eb6d87").name());
+        assertEquals(List.of("migrate"), selected(core, "kvm"));
+        assertEquals(List.of("dev.stardust.chaos.linux.ComposeShopTest"), selected(core, "tests"));
+    }
+
+    /** {@link Checkout} cannot find out which part runs which of these classes. */
+    @Test
+    void partsDeclareThePagesThatSoakCommandsRead() throws IOException {
+        Set<String> reads = new TreeSet<>();
+        try (Stream<Path> sources = Files.list(Cli.home().resolve(Checkout.SOAK_COMMANDS))) {
+            for (Path source :
+                    sources.filter(path -> !path.endsWith("SoakParts.java")).toList()) {
+                Checkout.MANUAL_PATH
+                        .matcher(Files.readString(source))
+                        .results()
+                        .forEach(page -> reads.add(source.getFileName() + " " + page.group(1)));
+            }
+        }
+        assertEquals(
+                Set.of("KvmSteps.java README.md", "TutorialWalk.java docs/tutorial.md"),
+                reads,
+                "declare a new page in SoakParts");
+        List<SoakPart> parts = SoakParts.of(Cli.home());
+        assertEquals(
+                List.of("README.md"), PartsCommand.named(parts, "kvm-readme").pages());
+        assertEquals(
+                List.of("docs/tutorial.md"),
+                PartsCommand.named(parts, "packages-tutorial").pages());
+    }
+
+    @Test
+    void noPageOfTheManualResetsEveryPart() throws IOException {
+        assumeTrue(Files.exists(Cli.home().resolve(".git")), "not run here: needs a git clone");
+        assertEquals(
+                List.of(),
+                new Checkout(Cli.home())
+                        .dependencies(SoakPart.of("chaos", "chaos")).stream()
+                                .filter(path -> path.matches("docs/.*|[^/]*md"))
+                                .toList(),
+                "code that all parts depend on names these pages, or a test that reads them");
     }
 }

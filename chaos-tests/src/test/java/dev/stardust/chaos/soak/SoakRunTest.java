@@ -16,6 +16,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,7 +32,7 @@ class SoakRunTest {
     Path home;
 
     private static SoakPart part(String name, String script) {
-        return new SoakPart(name, List.of(script));
+        return new SoakPart(name, List.of(script), List.of(), false);
     }
 
     @BeforeEach
@@ -51,6 +53,7 @@ class SoakRunTest {
 
     private SoakRun start(Duration limit, SoakPart... parts) throws IOException {
         return new SoakRun(
+                "all",
                 home,
                 List.of(parts),
                 limit,
@@ -88,11 +91,11 @@ class SoakRunTest {
         assertTrue(start().run(BAD) && start().run(LAST));
         assertEquals(List.of(), start().pending());
         assertTrue(start().report());
-        assertReports("All 3 parts have passed on " + commit);
+        assertReports("All 3 parts have passed, and their results are valid for " + commit);
     }
 
     @Test
-    void resultDoesNotCountForAnotherCommitOrForChangedFiles() throws Exception {
+    void resultDoesNotCountForChangedFiles() throws Exception {
         String first = commit();
         start().run(GOOD);
         Files.writeString(home.resolve("new"), "one");
@@ -104,7 +107,8 @@ class SoakRunTest {
 
         String second = commit();
         assertFalse(start().report());
-        assertReports("| good | " + first + "+", "Not passed on " + second + ": good, bad, last");
+        assertReports(
+                "| good | " + first + "+", "| passed, outdated |", "Not passed on " + second + ": good, bad, last");
     }
 
     @Test
@@ -114,7 +118,7 @@ class SoakRunTest {
         ToolException changed = assertThrows(ToolException.class, () -> run.run(edited));
         assertTrue(changed.getMessage().contains("the checkout changed while edited ran"), changed::getMessage);
         assertFalse(run.report());
-        assertReports("| interrupted |");
+        assertReports("| interrupted, outdated |");
     }
 
     @Test
@@ -126,5 +130,85 @@ class SoakRunTest {
                 .anyMatch(process -> process.info().commandLine().orElse("").endsWith("sleep 600.125")));
         assertFalse(run.report());
         assertReports("| timed out |");
+    }
+
+    private void write(String path, String text) throws IOException {
+        Files.createDirectories(home.resolve(path).getParent());
+        Files.writeString(home.resolve(path), text);
+    }
+
+    @Test
+    void editToAPageResetsOnlyItsReaders() throws Exception {
+        SoakPart reader = part("reader", "true").reading("README.md");
+        SoakPart editor = part("editor", "echo edit >README.md");
+        SoakRun run = start(Duration.ofMinutes(1), reader, editor);
+        assertTrue(run.run(reader) && run.run(editor));
+        assertFalse(run.report());
+        commit();
+        assertEquals(
+                List.of(reader), start(Duration.ofMinutes(1), reader, editor).pending());
+    }
+
+    @Test
+    void partDependsOnTheTestsAndPagesThatItsCodeNames() throws IOException {
+        write("m/src/test/java/OneTest.java", "class OneTest extends TwoTest {}\n// Unlike OtherTest.");
+        write("m/src/test/java/TwoTest.java", "read(\"../docs/read\"); fail(\"see docs/cited\");");
+        write("m/src/test/java/OtherTest.java", "read(\"README.md\");");
+        write("m/src/test/java/Helper.java", "SharedTest.help();");
+        for (String path :
+                List.of("m/src/test/java/SharedTest.java", "docs/read/page", "docs/cited", "README.md", "m/data.md")) {
+            write(path, "");
+        }
+        Checkout checkout = new Checkout(home);
+        Set<String> expected = new TreeSet<>(Set.of(
+                ".gitignore",
+                "stardust",
+                "m/data.md",
+                "m/src/test/java/Helper.java",
+                "m/src/test/java/SharedTest.java"));
+        assertEquals(expected, checkout.dependencies(LAST));
+        expected.addAll(Set.of("m/src/test/java/OneTest.java", "m/src/test/java/TwoTest.java", "docs/read/page"));
+        assertEquals(expected, checkout.dependencies(SoakPart.of("one", "soak tests --only a.OneTest")));
+    }
+
+    @Test
+    void fingerprintCoversArgumentsModesAndDeletions() throws IOException {
+        Set<String> seen = new TreeSet<>(Set.of(new Checkout(home).fingerprint(LAST)));
+        assertTrue(seen.add(new Checkout(home).fingerprint(part("last", "false"))));
+        Files.setPosixFilePermissions(home.resolve("stardust"), PosixFilePermissions.fromString("rw-------"));
+        assertTrue(seen.add(new Checkout(home).fingerprint(LAST)));
+        Files.delete(home.resolve("stardust"));
+        assertTrue(seen.add(new Checkout(home).fingerprint(LAST)));
+    }
+
+    @Test
+    void committingCodeResetsOnlyPartsThatTestedACloneWithoutIt() throws Exception {
+        SoakPart cloning = LAST.cloningHead();
+        write("code", "new");
+        assertTrue(start().run(GOOD) && start().run(cloning));
+        commit();
+        assertEquals(
+                List.of(cloning), start(Duration.ofMinutes(1), GOOD, cloning).pending());
+    }
+
+    @Test
+    void resultWithoutAFingerprintIsOutdated() throws IOException {
+        write("target/reports/soak-all/good.result", commit() + " PASSED 5\n");
+        assertEquals(List.of(GOOD, BAD, LAST), start().pending());
+    }
+
+    @Test
+    void releaseIsBuiltUntilOneBuildSucceeds(@TempDir Path directory) throws IOException {
+        write("stardust", "#!/bin/sh\ncd \"${0%/*}/..\" && echo \"$1\" >>builds && test -e fixed\n");
+        String release = commit();
+        write("later", "");
+        commit();
+        ReleaseCache cache = new ReleaseCache(home, directory);
+        assertThrows(ToolException.class, () -> cache.get(release));
+        Files.createFile(directory.resolve("fixed"));
+        Path checkout = cache.get(release);
+        assertFalse(Files.exists(checkout.resolve("later")));
+        assertEquals(checkout, cache.get(release));
+        assertEquals(List.of("build", "build"), Files.readAllLines(directory.resolve("builds")));
     }
 }

@@ -10,18 +10,16 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
 
-/** Implements {@code stardust soak all}, which proves one commit with every long test. */
-@Command(
-        name = "all",
-        mixinStandardHelpOptions = true,
-        footerHeading = "%nExample:%n",
-        footer = "  ./stardust soak all --only tests-sleep,kvm-migrate",
-        description = "Run every long test, in parts of at most 60 min. Parts that have passed on this commit are"
-                + " skipped, so an interrupted run resumes.")
-final class AllCommand implements Callable<Integer>, Need.Declared {
-    /** Stops a part that hangs. The slowest part, {@code kvm-network}, needs 35 min on a slow host. */
+/** Implements {@code stardust soak all} and {@code soak core}, which run long tests in parts and share their results. */
+@Command(mixinStandardHelpOptions = true, footerHeading = "%nExample:%n")
+abstract class PartsCommand implements Callable<Integer>, Need.Declared {
+    private static final String RESUMES = " A part that has passed is skipped until a file that it depends on changes.";
+
+    /** Stops a part that hangs. */
     private static final Duration PART_LIMIT = Duration.ofMinutes(60);
 
     @Option(
@@ -33,6 +31,36 @@ final class AllCommand implements Callable<Integer>, Need.Declared {
 
     @Option(names = "--report", description = "Print the latest result of each part, and run none.")
     private boolean reportOnly;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Command(
+            name = "all",
+            footer = "  ./stardust soak all --only tests-sleep,kvm-migrate",
+            description = "Run every long test, in parts of at most 60 min." + RESUMES)
+    static final class All extends PartsCommand {
+        @Override
+        List<SoakPart> parts(Path home) throws IOException {
+            return SoakParts.of(home);
+        }
+    }
+
+    @Command(
+            name = "core",
+            footer = "  ./stardust soak core --report",
+            description =
+                    "Run the main parts of 'soak all': the upgrade from the last release, kills, chaos, the tutorial,"
+                            + " a migration of Linux on Stardust's VMM, and the example application." + RESUMES)
+    static final class Core extends PartsCommand {
+        @Override
+        List<SoakPart> parts(Path home) throws IOException {
+            List<SoakPart> all = SoakParts.of(home);
+            return SoakParts.CORE.stream().map(name -> named(all, name)).toList();
+        }
+    }
+
+    abstract List<SoakPart> parts(Path home) throws IOException;
 
     @Override
     public Stream<Need> needs() {
@@ -46,9 +74,9 @@ final class AllCommand implements Callable<Integer>, Need.Declared {
             throw new ToolException(ToolException.USAGE, "--report runs no part: omit either --report or --only");
         }
         Path home = Report.home().toAbsolutePath().normalize();
-        List<SoakPart> parts = SoakParts.of(home);
+        List<SoakPart> parts = parts(home);
         List<SoakPart> selected = only.stream().map(name -> named(parts, name)).toList();
-        SoakRun run = new SoakRun(home, parts, PART_LIMIT, System.out);
+        SoakRun run = new SoakRun(spec.name(), home, parts, PART_LIMIT, System.out);
         boolean passed = true;
         if (!reportOnly) {
             for (SoakPart part : selected.isEmpty() ? run.pending() : selected) {
