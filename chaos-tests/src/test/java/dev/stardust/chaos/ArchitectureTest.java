@@ -28,7 +28,7 @@ import dev.stardust.migration.actor.Migrations;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
-import dev.stardust.ops.vm.MigrationClient;
+import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;

@@ -8,11 +8,10 @@ import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Moves.PlannedMove;
 import dev.stardust.ops.vm.MigrationService;
+import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
@@ -38,15 +37,9 @@ public record DrainEstimates(Supplier<Member> node) {
                         "cannot plan the drain of host " + name + ": it "
                                 + picture.stateOf(host).words() + ". Try again when it is back");
             }
-            boolean allowed = allowRestart
-                    || picture.find(Kind.DRAINS, host)
-                            .map(DrainEntry::allowRestart)
-                            .isPresent();
-            DrainEntry drain = allowed ? new DrainEntry(null).allowingRestart() : new DrainEntry(null);
-            return member.hostDesk().look(host).thenCompose(views -> {
-                DrainPlan plan = new DrainPlan(picture, host, drain, views, System.currentTimeMillis());
-                return measure(member, picture, host, plan).thenApply(sizes -> describe(picture, plan, sizes));
-            });
+            return DrainPlanner.preview(picture, member.hostDesk(), host, allowRestart)
+                    .thenCompose(plan ->
+                            measure(member, picture, host, plan).thenApply(sizes -> describe(picture, plan, sizes)));
         });
     }
 

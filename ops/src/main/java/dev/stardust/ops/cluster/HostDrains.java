@@ -7,8 +7,8 @@ import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
-import dev.stardust.ops.vm.MigrationClient;
-import dev.stardust.scheduler.actor.DrainSurvey;
+import dev.stardust.scheduler.move.DrainPlanner;
+import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.catalog.DrainEntry;
@@ -88,13 +88,11 @@ public record HostDrains(Supplier<Member> node) {
                 return CompletableFuture.completedStage(
                         new Drain(picture.hostName(host), deadline, stranded(picture, host)));
             }
-            return member.hostDesk()
-                    .look(host)
-                    .exceptionally(silent -> Map.of())
-                    .thenCombine(
-                            DrainSurvey.disruptions(picture, member.hostDesk(), host),
-                            (views, limits) -> new DrainPlan(picture, host, drain, views, System.currentTimeMillis())
-                                    .within(limits))
+            return DrainPlanner.current(
+                            picture,
+                            member.hostDesk(),
+                            host,
+                            member.hostDesk().look(host).exceptionally(silent -> Map.of()))
                     .thenCompose(plan -> {
                         return all(plan.vms().stream().map(step -> describe(picture, host, plan, step)))
                                 .thenCombine(
@@ -131,7 +129,7 @@ public record HostDrains(Supplier<Member> node) {
         return picture.find(Kind.MIGRATIONS, step.vm())
                 .filter(last -> waitsToMigrate && "aborted".equals(last.state()))
                 .map(last -> MigrationClient.progress(
-                                node.get(), host, last.attempt(), "reading the result of a migration")
+                                node.get().hosts(), host, last.attempt(), "reading the result of a migration")
                         .handle((progress, failure) -> failure == null
                                         && progress.known()
                                         && !progress.detail().isEmpty()
@@ -153,7 +151,7 @@ public record HostDrains(Supplier<Member> node) {
                 .filter(move ->
                         step.fate() == DrainPlan.Fate.MOVING && picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
                 .map(move -> MigrationClient.progress(
-                                node.get(), host, move.attempt(), "reading the progress of a move")
+                                node.get().hosts(), host, move.attempt(), "reading the progress of a move")
                         .handle((progress, failure) -> failure != null || progress.going() == null
                                 ? null
                                 : (Integer) progress.going().percent()))

@@ -1,7 +1,6 @@
 package dev.stardust.ops.cluster;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Upkeep;
@@ -11,13 +10,14 @@ import dev.stardust.ops.vm.MigrationService;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.actor.Reasons;
+import dev.stardust.scheduler.move.ChosenMove;
+import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -46,48 +46,55 @@ public record Rebalancer(Supplier<Member> node, VmService vms, MigrationService 
     }
 
     public CompletionStage<Upkeep.Balance> balance(boolean breaks) {
+        return propose(breaks)
+                .thenApply(plan -> plan.view(plan.proposal().moves().stream()
+                        .map(step -> plan.shift(step, null))
+                        .toList()));
+    }
+
+    /** Migrates the VMs that {@link #balance} proposes, one at a time. */
+    public CompletionStage<Upkeep.Balance> rebalance(boolean breaks, Job job) {
+        return propose(breaks).thenCompose(plan -> {
+            List<RebalancePlan.Step> steps = plan.proposal().moves();
+            List<ChosenMove> moves = steps.stream()
+                    .map(step -> ChosenMove.toRebalance(plan.picture(), step, false))
+                    .toList();
+            List<Shift> ended = new ArrayList<>();
+            job.partial(plan.view(ended));
+            return migrations
+                    .executor()
+                    .runAll(plan.picture(), moves, (move, failure) -> {
+                        ended.add(plan.shift(steps.get(ended.size()), failure));
+                        job.partial(plan.view(ended));
+                    })
+                    .thenApply(done -> plan.view(ended));
+        });
+    }
+
+    private CompletionStage<Plan> propose(boolean breaks) {
         Member member = node.get();
         return member.catalog()
                 .current()
                 .thenComposeAsync(
                         picture -> new Balance(member.hostDesk())
                                 .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MAX_MOVES)
-                                .thenApply(proposal -> new Upkeep.Balance(
-                                        ClusterSetting.REBALANCE.isOn(picture),
-                                        proposal.moves().stream()
-                                                .map(step -> new Shift(
-                                                        step.vm(),
-                                                        picture.hostName(step.from()),
-                                                        picture.hostName(step.to()),
-                                                        step.bytes(),
-                                                        step.why(),
-                                                        null))
-                                                .toList(),
-                                        proposal.staying())),
+                                .thenApply(proposal -> new Plan(picture, proposal)),
                         member.blocking());
     }
 
-    /** Migrates the VMs that {@link #balance} proposes, one at a time. */
-    public CompletionStage<Upkeep.Balance> rebalance(boolean breaks, Job job) {
-        return balance(breaks).thenCompose(plan -> move(plan, new ArrayList<>(), job));
-    }
-
-    private CompletionStage<Upkeep.Balance> move(Upkeep.Balance plan, List<Shift> made, Job job) {
-        Upkeep.Balance soFar = new Upkeep.Balance(plan.automatic(), List.copyOf(made), plan.staying());
-        job.partial(soFar);
-        if (made.size() == plan.moves().size()) {
-            return CompletableFuture.completedStage(soFar);
+    private record Plan(Picture picture, Balance.Proposal proposal) {
+        Shift shift(RebalancePlan.Step step, Throwable failure) {
+            return new Shift(
+                    step.vm(),
+                    picture.hostName(step.from()),
+                    picture.hostName(step.to()),
+                    step.bytes(),
+                    step.why(),
+                    failure == null ? null : Causes.text(failure));
         }
-        Shift next = plan.moves().get(made.size());
-        return migrations
-                .migrate(next.name(), next.to(), "for balance: " + next.why(), Terms.USUAL, new Job(""))
-                .handle((moved, failure) -> made.add(new Shift(
-                        next.name(),
-                        next.from(),
-                        next.to(),
-                        next.bytes(),
-                        next.why(),
-                        failure == null ? null : Causes.text(failure))))
-                .thenCompose(noted -> move(plan, made, job));
+
+        Upkeep.Balance view(List<Shift> moves) {
+            return new Upkeep.Balance(ClusterSetting.REBALANCE.isOn(picture), List.copyOf(moves), proposal.staying());
+        }
     }
 }

@@ -10,8 +10,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.scheduler.host.Fence;
-import dev.stardust.scheduler.placement.DrainPlan;
-import dev.stardust.scheduler.placement.DrainPlan.Fate;
+import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -224,15 +223,12 @@ public final class HostShutdown implements AutoCloseable {
     /** Whether a VM is moving, or is about to. */
     private boolean isDraining() {
         Picture picture = member.catalog().now();
-        DrainEntry drain = picture.find(Kind.DRAINS, self()).orElse(null);
-        if (drain == null || member.isCutOff()) {
+        if (picture.find(Kind.DRAINS, self()).isEmpty() || member.isCutOff()) {
             return false;
         }
         Map<String, VmView> views = views();
         return views.values().stream().anyMatch(view -> view.in(VmState.INCOMING, VmState.OUTGOING))
-                || new DrainPlan(picture, self(), drain, views, System.currentTimeMillis())
-                        .vms().stream().anyMatch(step -> Set.of(Fate.MOVING, Fate.QUEUED, Fate.BUSY)
-                                .contains(step.fate()));
+                || DrainPlanner.hasMovesLeft(picture, self(), views);
     }
 
     /** A sleeping VM is on disk, and survives the reboot. */

@@ -111,6 +111,7 @@ record StateEntries(Map<String, String> values, long revision) {
         List<Kind<?>> outdated = List.of(
                 Kind.REPLICAS,
                 Kind.MIGRATIONS,
+                Kind.PENDING_MOVES,
                 Kind.DRAINS,
                 Kind.SHUTDOWNS,
                 Kind.ROLLOUTS,

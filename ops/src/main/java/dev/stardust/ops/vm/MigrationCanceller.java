@@ -5,6 +5,8 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.move.MigrationClient;
+import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -60,8 +62,9 @@ final class MigrationCanceller {
                             + " s. Check both hosts with 'stardust node ls', then try again");
         }
         if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
-            return member.catalog()
-                    .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
+            return MoveExecutor.cancelPending(member.catalog(), vm)
+                    .thenCompose(deleted -> member.catalog()
+                            .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm)))
                     .thenCompose(cancelled -> poll());
         }
         if (late || !(inTransit || scheduled)) {
@@ -75,6 +78,9 @@ final class MigrationCanceller {
         if (!picture.isUpgraded(host)) {
             return CompletableFuture.completedStage(null);
         }
-        return MigrationClient.requestCancel(member, host, vm).exceptionally(unanswered -> null);
+        return MoveExecutor.cancelPending(member.catalog(), vm)
+                .exceptionally(noMajority -> null)
+                .thenCompose(deleted -> MigrationClient.requestCancel(member.hosts(), host, vm))
+                .exceptionally(unanswered -> null);
     }
 }

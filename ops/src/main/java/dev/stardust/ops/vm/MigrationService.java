@@ -3,41 +3,33 @@ package dev.stardust.ops.vm;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms.Migration;
-import dev.stardust.scheduler.actor.Move;
-import dev.stardust.scheduler.actor.MoveOffline;
-import dev.stardust.scheduler.actor.Scheduler;
+import dev.stardust.scheduler.move.ChosenMove;
+import dev.stardust.scheduler.move.MigrationClient;
+import dev.stardust.scheduler.move.MoveExecutor;
+import dev.stardust.scheduler.move.MoveStep;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.apache.pekko.actor.typed.ActorRef;
 
 /** Moves VMs and volumes to other hosts, and cancels those moves. */
 public record MigrationService(Supplier<Member> node) {
-    /** Cancels the current step of a VM's move, which may concern a VM that shares its volumes. */
+    /** Cancels a VM's move. Its current step may concern a VM that shares its volumes. */
     public CompletionStage<Named> cancel(String vm) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
@@ -50,8 +42,14 @@ public record MigrationService(Supplier<Member> node) {
                     .filter(each -> picture.goingTo(each).isPresent())
                     .findFirst()
                     .orElse(vm);
-            return copy.map(reservation -> cancelCopy(member, reservation))
-                    .orElseGet(() -> cancelMove(member, picture, moving).thenAccept(stays -> {}))
+            refuseRelocation(picture, moving);
+            CompletionStage<Void> laterSteps =
+                    copy.isPresent() || picture.goingTo(moving).isPresent()
+                            ? MoveExecutor.cancelPending(member.catalog(), vm)
+                            : CompletableFuture.completedStage(null);
+            return laterSteps
+                    .thenCompose(deleted -> copy.map(reservation -> cancelCopy(member, reservation))
+                            .orElseGet(() -> cancelMove(member, picture, moving).thenAccept(stays -> {})))
                     .thenApply(cancelled -> new Named(vm));
         });
     }
@@ -69,20 +67,20 @@ public record MigrationService(Supplier<Member> node) {
     private static CompletionStage<Named> cancelMove(Member member, Picture picture, String vm) {
         String source = picture.placed(vm).host();
         picture.requireUpgraded();
-        refuseRelocation(picture, vm);
+
         if (picture.isRelocating(vm)) {
             return member.catalog()
                     .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
-                    .thenCompose(done -> MigrationPoller.PATIENCE.repeatUntil(
+                    .thenCompose(done -> MigrationClient.PATIENCE.repeatUntil(
                             view -> view.map(VmView::operation).isEmpty(),
                             () -> member.hostDesk().look(source, vm)))
-                    .thenCompose(released -> awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start()));
+                    .thenCompose(released -> awaitCancelled(member, vm, source, MigrationClient.PATIENCE.start()));
         }
-        return MigrationClient.requestCancel(member, source, vm).thenCompose(answer -> {
+        return MigrationClient.requestCancel(member.hosts(), source, vm).thenCompose(answer -> {
             if (answer.code() != null) {
                 throw new ClusterException(answer.code(), answer.message());
             }
-            return awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start());
+            return awaitCancelled(member, vm, source, MigrationClient.PATIENCE.start());
         });
     }
 
@@ -132,91 +130,14 @@ public record MigrationService(Supplier<Member> node) {
             if (chosen.equals(Optional.of(source))) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is already on " + toHost);
             }
-            return new GroupMove(this, vm, restart, terms, job).start(picture, chosen);
+            return new MigrationJob(member.catalog(), member.hostDesk(), vm, job)
+                    .run(
+                            executor(),
+                            picture,
+                            chosen,
+                            restart ? ChosenMove.Mode.RESTART : ChosenMove.Mode.MIGRATE,
+                            terms);
         });
-    }
-
-    /**
-     * Live-migrates a VM, and reports each round to the job.
-     *
-     * @param why the reason to record; see {@link Move}
-     */
-    public CompletionStage<Migration> migrate(String vm, String toHost, String why, Terms terms, Job job) {
-        return node.get().catalog().current().thenCompose(picture -> {
-            picture.requireAlive(vm);
-            return migrateLive(picture, vm, picture.hostNamed(toHost), why, terms, job::partial);
-        });
-    }
-
-    CompletionStage<Migration> migrateLive(
-            Picture picture, String vm, String target, String why, Terms terms, Consumer<Migration> progress) {
-        Member member = node.get();
-        if (!terms.equals(Terms.USUAL)) {
-            picture.requireUpgraded();
-        }
-        if (terms.postCopy()) {
-            picture.requireLevel(HostEntry.LIVE_MOVE_LEVEL);
-        }
-        Placement place = picture.placed(vm);
-        Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
-        return run(
-                        picture,
-                        MigrationPoller.Subject.of(attempt),
-                        progress,
-                        replyTo -> new Move(attempt, why, terms, replyTo))
-                .thenCompose(done -> terms.postCopy() && done.rounds().isEmpty()
-                        ? awaitMemory(vm, target, done.to()).thenApply(complete -> done)
-                        : CompletableFuture.completedStage(done))
-                .thenApply(done -> {
-                    String pause = done.pausedUs() == 0 ? "" : ", with a pause of " + done.pausedUs() / 1000 + " ms";
-                    member.keepers()
-                            .events()
-                            .addForVm(
-                                    vm,
-                                    picture.idOf(vm),
-                                    "has moved from " + picture.hostName(place.host()) + " to " + done.to() + pause);
-                    return done;
-                });
-    }
-
-    /** Follows a post-copy migration on its target, because the source's node has forgotten it in a restart. */
-    private CompletionStage<Void> awaitMemory(String vm, String target, String targetName) {
-        return RetryPolicy.POLL
-                .repeatUntil(
-                        view -> view == null || view.operation() == null,
-                        () -> node.get().hostDesk().look(target).thenApply(views -> views.get(vm)))
-                .thenAccept(view -> {
-                    if (view == null) {
-                        throw new ClusterException(
-                                ErrorCode.CONFLICT,
-                                "VM " + vm + " has left " + targetName
-                                        + " or was removed while it fetched its memory: see 'stardust ps'");
-                    }
-                    requireNotFailed(view, targetName);
-                });
-    }
-
-    static void requireNotFailed(VmView moved, String targetName) {
-        if (moved.in(VmState.FAILED)) {
-            throw new ClusterException(
-                    ErrorCode.INTERNAL,
-                    "VM " + moved.name() + " has moved to " + targetName + ", but failed there: " + moved.reason());
-        }
-    }
-
-    /** @param name the VM or the volume that progress and errors name */
-    CompletionStage<Migration> moveOffline(
-            Picture picture,
-            OfflineMove move,
-            String name,
-            Set<String> restarts,
-            Terms terms,
-            Consumer<Migration> progress) {
-        return run(
-                picture,
-                MigrationPoller.Subject.of(move, name),
-                progress,
-                replyTo -> new MoveOffline(move, restarts, terms, replyTo));
     }
 
     /** Moves a volume without any VM. {@code toHost} is null to let the scheduler choose. */
@@ -227,7 +148,7 @@ public record MigrationService(Supplier<Member> node) {
                     ? MovePlan.targetsOfVolume(picture, HostView.of(picture), volume)
                             .get(0)
                     : picture.hostNamed(toHost);
-            OfflineMove move = OfflineMove.of(picture, List.of(), List.of(volume), target, null);
+            MoveStep.Offline move = MoveStep.Offline.ofVolume(picture, volume, target, null, terms);
             if (target.equals(move.source())) {
                 throw new ClusterException(ErrorCode.CONFLICT, "volume " + volume + " is already on " + toHost);
             }
@@ -238,22 +159,23 @@ public record MigrationService(Supplier<Member> node) {
                         "cannot move volume " + volume + ": its host " + picture.hostName(move.source()) + " "
                                 + picture.stateOf(move.source()).words() + ". Try again when the host is back");
             }
-            return moveOffline(picture, move, volume, Set.of(), terms, job::partial);
+            Function<MigrationProgress, Migration> view =
+                    progress -> MoveViews.describe(volume, picture.hostName(target), progress);
+            return executor()
+                    .run(move, progress -> job.partial(view.apply(progress)))
+                    .thenApply(view);
         });
     }
 
-    private CompletionStage<Migration> run(
-            Picture picture,
-            MigrationPoller.Subject move,
-            Consumer<Migration> progress,
-            Function<ActorRef<Scheduler.Decided>, Scheduler.Command> request) {
+    /** Returns an executor for one request to this node. */
+    public MoveExecutor executor() {
         Member member = node.get();
-        String toName = picture.hostName(move.target());
-        return member.leader()
-                .decide("reserving capacity on " + toName, request)
-                .thenCompose(
-                        moving -> new MigrationPoller(member, move, picture.hostName(move.source()), toName, progress)
-                                .poll(MigrationPoller.PATIENCE.start()));
+        return MoveExecutor.onNode(
+                member.identity().hostId(),
+                member.catalog(),
+                member.hostDesk(),
+                member.keepers().events(),
+                step -> member.leader().start(member.catalog().now(), step));
     }
 
     /** Returns how one VM of a plan moves, as the API names it. */

@@ -2,13 +2,20 @@ package dev.stardust.ops.vm;
 
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundStats;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Vms.Migration;
+import dev.stardust.ops.resource.Vms.Round;
+import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -41,15 +48,54 @@ public record MoveViews(Supplier<Member> node) {
             Picture picture, String vm, String from, String to, String attempt) {
         String toName = picture.hostName(to);
         CompletionStage<MigrationProgress> asked = picture.living().contains(from)
-                ? MigrationClient.progress(node.get(), from, attempt, "reading the progress of a move")
+                ? MigrationClient.progress(node.get().hosts(), from, attempt, "reading the progress of a move")
                 : CompletableFuture.completedStage(MigrationProgress.UNKNOWN);
         return asked.exceptionally(silent -> MigrationProgress.UNKNOWN)
                 .thenApply(progress -> new Dashboard.Move(
-                        vm,
-                        picture.hostName(from),
-                        toName,
-                        progress.known() ? MigrationPoller.describe(vm, toName, progress) : null))
+                        vm, picture.hostName(from), toName, progress.known() ? describe(vm, toName, progress) : null))
                 .toCompletableFuture()
                 .copy();
+    }
+
+    static Migration describe(String name, String toName, MigrationProgress progress) {
+        List<Round> rounds = new ArrayList<>();
+        List<RoundStats> all = new ArrayList<>(progress.rounds());
+        Optional.ofNullable(progress.postCopy()).ifPresent(all::add);
+        for (int i = 0; i < all.size(); i++) {
+            RoundStats r = all.get(i);
+            rounds.add(new Round(
+                    r.round(),
+                    progress.last() && i == progress.rounds().size() - 1,
+                    r.sentPages(),
+                    r.wireBytes(),
+                    r.zeroPages(),
+                    r.basePages(),
+                    r.samePages(),
+                    r.unchangedPages(),
+                    r.diskBlocks(),
+                    r.micros() / 1000));
+        }
+        return new Migration(
+                name,
+                toName,
+                progress.phase(),
+                progress.totalMs(),
+                progress.pausedUs(),
+                rounds,
+                rounds.stream().mapToLong(Round::bytes).sum(),
+                progress.estimateMs(),
+                progress.slowedPercent(),
+                currentRound(progress.going()));
+    }
+
+    private static Vms.Going currentRound(RoundSoFar round) {
+        return round == null
+                ? null
+                : new Vms.Going(
+                        round.round(),
+                        round.percent(),
+                        round.leftMs(),
+                        round.bytes(),
+                        round.bytes() == null ? null : round.done());
     }
 }

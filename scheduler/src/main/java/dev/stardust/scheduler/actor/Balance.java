@@ -218,7 +218,7 @@ public record Balance(HostDesk hosts) {
                 .filter(view -> !view.id().equals(host))
                 .toList());
         Optional<String> fixed = fixedBy(picture, vm).or(() -> Optional.of("it shares a volume, or has a read-only one")
-                .filter(why -> RebalanceSteps.takesSteps(picture, name)));
+                .filter(why -> MovePlan.takesSteps(picture, name)));
         if (fixed.isPresent()
                 || picture.vms().values().stream()
                         .anyMatch(other -> name.equals(other.ruled().with()))) {

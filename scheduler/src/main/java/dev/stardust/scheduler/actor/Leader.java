@@ -7,6 +7,8 @@ import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.actor.Scheduler.Decided;
 import dev.stardust.scheduler.actor.Scheduler.Progress;
+import dev.stardust.scheduler.move.MoveStep;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.util.List;
@@ -59,6 +61,12 @@ public final class Leader {
     public CompletionStage<Decision> deploy(String deployment, List<VmEntry> vms, DeployOptions options) {
         var parts = DeployParts.split(deployment, vms, options);
         return decide(() -> send(leader.get().orElse(""), deployment, parts));
+    }
+
+    /** Submits a step of a move, and completes when it has started. Internal: not part of the supported API. */
+    public CompletionStage<Decision> start(Picture picture, MoveStep step) {
+        return decide(
+                "reserving capacity on " + picture.hostName(step.target()), replyTo -> MoveRequests.of(step, replyTo));
     }
 
     private CompletionStage<Decision> send(

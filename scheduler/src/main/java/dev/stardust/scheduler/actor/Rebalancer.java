@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.scheduler.move.ChosenMove;
+import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.ArrivalEntry;
@@ -9,6 +11,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -33,31 +36,30 @@ final class Rebalancer {
 
     private final Catalog catalog;
     private final Balance balance;
-    private final RebalanceSteps steps;
+    private final MoveExecutor executor;
 
     /** The time of the last attempt to migrate each VM. A VM whose migration failed waits behind the others. */
     private final Map<String, Long> triedMs = new ConcurrentHashMap<>();
 
     private volatile long pausedUntilMs;
 
-    Rebalancer(Catalog catalog, HostDesk hosts, RebalanceSteps steps) {
+    Rebalancer(Catalog catalog, HostDesk hosts, MoveExecutor executor) {
         this.catalog = catalog;
         this.balance = new Balance(hosts);
-        this.steps = steps;
+        this.executor = executor;
     }
 
     /** Starts the next migrations without blocking. */
     void tick() {
         Picture picture = catalog.now();
         long nowMs = nowMs();
-        Set<String> unfinished = steps.advance(picture);
         if ((pausedUntilMs != 0 && nowMs < pausedUntilMs)
                 || !ClusterSetting.REBALANCE.isOn(picture)
                 || !picture.allHaveLevel(HostEntry.UPKEEP_LEVEL)) {
             return;
         }
         Set<String> busy = busyHosts(picture);
-        busy.addAll(unfinished);
+        busy.addAll(executor.busyHosts(picture));
         if (picture.living().stream().filter(host -> !busy.contains(host)).count() < 2) {
             return;
         }
@@ -71,7 +73,10 @@ final class Rebalancer {
                     pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, pauseMs) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
                         triedMs.put(step.vm(), nowMs);
-                        steps.begin(picture, step);
+                        executor.runAll(
+                                picture,
+                                List.of(ChosenMove.toRebalance(picture, step, true)),
+                                (move, failure) -> LOG.debug("the move of {} has ended", move.vms(), failure));
                     }
                 })
                 .exceptionally(failure -> {

@@ -9,12 +9,12 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.move.DrainController;
+import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SecretReferences;
@@ -39,7 +39,6 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
@@ -170,6 +169,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
+    private final MoveExecutor moves;
     private final DrainController drains;
     private final Rebalancer rebalancer;
     private final HostEventLogger hostEvents;
@@ -205,24 +205,10 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
-        ActorRef<Command> self = context.getSelf();
-        ActorRef<Decided> nobody = context.getSystem().ignoreRef();
-        var timers = context.getSystem().scheduler();
-        Function<Function<ActorRef<Decided>, Command>, CompletionStage<Decided>> submit = request ->
-                AskPattern.ask(self, request::apply, Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS), timers);
-        drains = new DrainController(
-                catalog,
-                this.hosts,
-                (attempt, why) -> submit.apply(replyTo -> new Move(attempt, why, replyTo)),
-                (offline, restarts) ->
-                        submit.apply(replyTo -> new MoveOffline(offline, restarts, Terms.USUAL, replyTo)),
-                attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
-        rebalancer = new Rebalancer(
-                catalog,
-                this.hosts,
-                new RebalanceSteps(
-                        (attempt, why) -> submit.apply(replyTo -> new RebalanceMove(new Move(attempt, why, replyTo))),
-                        copy -> submit.apply(replyTo -> new MoveOffline(copy, Set.of(), Terms.USUAL, replyTo))));
+        MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem(), events, resize);
+        moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
+        drains = new DrainController(catalog, this.hosts, moves);
+        rebalancer = new Rebalancer(catalog, this.hosts, moves);
     }
 
     /** Creates a scheduler. */
@@ -396,7 +382,12 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Behavior<Command> onDrain(Drain m) {
         if (catalog.leaderTerm().isPresent()) {
             drains.tick();
-            rebalancer.tick();
+            try {
+                moves.resumeAbandoned();
+                rebalancer.tick();
+            } catch (IllegalArgumentException e) {
+                getContext().getLog().debug("cannot read the pending moves", e);
+            }
         }
         return this;
     }

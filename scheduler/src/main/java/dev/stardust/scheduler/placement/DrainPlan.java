@@ -194,8 +194,7 @@ public final class DrainPlan {
 
     /** Returns the step of a VM that needs no move now. */
     private Optional<Step> settled(String vm, VmView view, boolean late) {
-        Optional<String> target = picture.goingTo(vm)
-                .or(() -> MovePlan.copyInProgress(picture, vm).flatMap(picture::goingTo));
+        Optional<String> target = MovePlan.movingTo(picture, vm);
         if (target.isPresent()) {
             return target.map(to -> new Step(vm, Fate.MOVING, to, ""));
         }

@@ -209,6 +209,18 @@ public record MovePlan(
                 .findFirst();
     }
 
+    /** Returns the target of a VM that is moving, or whose volumes are being copied for its migration. */
+    public static Optional<String> movingTo(Picture picture, String vm) {
+        return picture.goingTo(vm).or(() -> copyInProgress(picture, vm).flatMap(picture::goingTo));
+    }
+
+    /** Whether a VM cannot move with one live migration alone. */
+    public static boolean takesSteps(Picture picture, String vm) {
+        return picture.vms().get(vm).spec().extras().volumes().stream()
+                .anyMatch(volume ->
+                        volume.readOnly() || picture.usersOf(volume.name()).size() > 1);
+    }
+
     private static void requireUnbound(Picture picture, VmEntry vm, VmView view) {
         String name = vm.spec().name();
         SaveRestrictions.requireNoFolders(vm.spec());

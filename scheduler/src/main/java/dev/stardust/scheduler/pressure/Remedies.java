@@ -2,9 +2,8 @@ package dev.stardust.scheduler.pressure;
 
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.actor.Balance;
-import dev.stardust.scheduler.actor.Move;
+import dev.stardust.scheduler.move.MoveStep;
 import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.PressureRequest;
@@ -12,7 +11,6 @@ import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -68,14 +66,8 @@ record Remedies(PressureHost host) {
         Picture picture = host.catalog().now();
         String why = "because " + picture.hostName(host.id()) + " was short of memory";
         return new Balance(host.desk()).otherHost(picture, vm).thenCompose(target -> {
-            Attempt attempt = new Attempt(
-                    UUID.randomUUID().toString(),
-                    vm,
-                    host.id(),
-                    target,
-                    picture.placed(vm).epoch());
             return host.leader()
-                    .decide("migrating VM " + vm, replyTo -> new Move(attempt, why, replyTo))
+                    .start(picture, MoveStep.Live.of(picture, vm, target, why))
                     .thenRun(() -> report(vm, "migrating it to " + picture.hostName(target)));
         });
     }

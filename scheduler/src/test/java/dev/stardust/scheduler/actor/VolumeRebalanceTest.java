@@ -1,17 +1,12 @@
 package dev.stardust.scheduler.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.TestCluster;
+import dev.stardust.scheduler.move.ChosenMove;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GuestRequest;
@@ -19,17 +14,12 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LeftBehind;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Rules;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.Test;
 
 /** Automatic rebalancing of VMs that have volumes. */
@@ -38,9 +28,6 @@ class VolumeRebalanceTest {
             .host("a", 2, 1024)
             .host("b", 2, 1024)
             .write(Kind.VOLUMES.put("data", new VolumeEntry("a", 64)));
-    private final List<String> log = new ArrayList<>();
-    private boolean migrationsFail;
-    private final RebalanceSteps steps = new RebalanceSteps(this::migrate, this::copy);
 
     private void add(String name, boolean readOnly) {
         cluster.vm(TestCluster.mounting(TestCluster.entry(name, 100), "data", readOnly), "a");
@@ -48,31 +35,6 @@ class VolumeRebalanceTest {
 
     private static VmEntry pinned(VmEntry vm) {
         return new VmEntry(vm.spec(), "", "a", null, null);
-    }
-
-    private CompletionStage<?> migrate(Attempt attempt, String why) {
-        String vm = attempt.vm();
-        log.add("migrate " + vm);
-        if (migrationsFail) {
-            return CompletableFuture.failedFuture(new ClusterException(ErrorCode.REFUSED, "no capacity"));
-        }
-        cluster.commit(new RebalanceMove(new Move(attempt, why, null))
-                .plan(cluster.picture())
-                .change());
-        List<Op> moved = List.of(Kind.PLACEMENTS.put(vm, new Placement(attempt.target(), 2)), Kind.BOOKINGS.delete(vm));
-        Txn commit = VolumeEntry.along(new Txn("commit", List.of(), moved), vm, cluster.state());
-        cluster.commit(new Change<>(commit.when(), commit.then(), null));
-        return CompletableFuture.completedFuture(null);
-    }
-
-    private CompletionStage<?> copy(OfflineMove move) {
-        log.add("copy " + move.volumes());
-        cluster.commit(new MoveOffline(move, Set.of(), Terms.USUAL, null)
-                .plan(cluster.picture())
-                .change());
-        cluster.commit(move.commit(cluster.picture()));
-        cluster.commit(move.release(cluster.picture(), ""));
-        return CompletableFuture.completedFuture(null);
     }
 
     private Balance.Proposal propose() {
@@ -93,23 +55,23 @@ class VolumeRebalanceTest {
         }
     }
 
-    private void move(RebalancePlan.Step move) {
-        steps.begin(cluster.picture(), move);
-        for (int tick = 0; !steps.advance(cluster.picture()).isEmpty(); tick++) {
-            assertTrue(tick < 10, log.toString());
+    private FakeMoves move(List<RebalancePlan.Step> steps) {
+        try (FakeHosts fake = new FakeHosts()) {
+            FakeMoves moves = new FakeMoves(fake, cluster.state(), 1);
+            List<ChosenMove> chosen = steps.stream()
+                    .map(step -> ChosenMove.toRebalance(cluster.picture(), step, true))
+                    .toList();
+            FakeMoves.await(moves.onLeader().runAll(cluster.picture(), chosen, (move, failure) -> assertNull(failure)));
+            return moves;
         }
-    }
-
-    private static RebalancePlan.Step moveOf(String vm) {
-        return new RebalancePlan.Step(vm, "a", "b", 0, "load");
     }
 
     @Test
     void aVmTakesItsOwnVolumeAlongInOneMigration() {
         add("x", false);
-        propose().moves().forEach(this::move);
-        assertEquals(List.of("migrate x"), log);
-        assertEquals("b", cluster.picture().volumes().get("data").host());
+        FakeMoves moved = move(propose().moves());
+        assertEquals(List.of("migrate x"), moved.log);
+        assertEquals("b", moved.catalog.now().volumes().get("data").host());
     }
 
     @Test
@@ -123,9 +85,9 @@ class VolumeRebalanceTest {
         assertTrue(
                 moves.get(0).why().contains("rises from 0 % to " + percent + " %"),
                 moves.get(0).why());
-        move(moves.get(0));
-        assertEquals(List.of("copy [data]", "migrate x", "migrate y"), log);
-        assertTrue(Rebalancer.hasMovedRecently(cluster.picture(), "y"));
+        FakeMoves moved = move(moves);
+        assertEquals(List.of("copy [data]", "migrate x", "migrate y"), moved.log);
+        assertTrue(Rebalancer.hasMovedRecently(moved.catalog.now(), "y"));
     }
 
     @Test
@@ -154,26 +116,5 @@ class VolumeRebalanceTest {
         assertEquals(
                 "b has labels that the VM prefers; b still has the disks of an earlier VM named db",
                 proposal.staying().get("db"));
-    }
-
-    @Test
-    void aMoveInStepsOccupiesItsHostsAndGivesUpOnAStepThatKeepsFailing() {
-        add("x", true);
-        migrationsFail = true;
-        steps.begin(cluster.picture(), moveOf("x"));
-        for (int tick = 0; tick < 3; tick++) {
-            assertEquals(Set.of("a", "b"), steps.advance(cluster.picture()));
-        }
-        assertEquals(Set.of(), steps.advance(cluster.picture()));
-        assertEquals(List.of("copy [data]", "migrate x", "migrate x", "migrate x"), log);
-    }
-
-    @Test
-    void aMoveEndsWhenItsVmIsRemoved() {
-        add("x", true);
-        steps.begin(cluster.picture(), moveOf("x"));
-        cluster.write(Remove.deleteOps(cluster.picture(), "x").toArray(Op[]::new));
-        assertEquals(Set.of(), steps.advance(cluster.picture()));
-        assertEquals(List.of("copy [data]"), log);
     }
 }

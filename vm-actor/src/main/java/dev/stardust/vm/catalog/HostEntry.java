@@ -105,8 +105,11 @@ public record HostEntry(
     /** Adds the CPU features of hosts and guests, and machine states that are larger than a chunk. */
     public static final int HARDWARE_LEVEL = 18;
 
+    /** The level that adds pending moves. Internal: not part of the supported API. */
+    public static final int MOVES_LEVEL = 19;
+
     /** The feature level of this version. */
-    public static final int LEVEL = HARDWARE_LEVEL;
+    public static final int LEVEL = MOVES_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

@@ -101,6 +101,9 @@ public final class Kind<T> {
     /** Capacity reservations on the target hosts of VMs that are about to move. */
     public static final Kind<MoveEntry> BOOKINGS = json("moving/", MoveEntry.class);
 
+    /** The moves that the leader continues if their node dies, as JSON. Internal: not part of the supported API. */
+    public static final Kind<String> PENDING_MOVES = text("pending-moves/");
+
     /** The last migration of each VM. */
     public static final Kind<MoveEntry> MIGRATIONS = json("migrations/", MoveEntry.class);
 
@@ -186,6 +189,7 @@ public final class Kind<T> {
             RESIZES,
             PLACEMENTS,
             BOOKINGS,
+            PENDING_MOVES,
             MIGRATIONS,
             IMAGES,
             IMAGE_LOADS,

@@ -69,6 +69,7 @@ public final class Roots {
             Kind.SIGNED_BUILDS,
             Kind.PLACEMENTS,
             Kind.BOOKINGS,
+            Kind.PENDING_MOVES,
             Kind.MIGRATIONS,
             Kind.NETWORKS,
             Kind.ADDRESSES,

@@ -1,20 +1,24 @@
 package dev.stardust.ops.vm;
 
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
+import dev.stardust.scheduler.move.ChosenMove;
+import dev.stardust.scheduler.move.MigrationClient;
+import dev.stardust.scheduler.move.MoveExecutor;
+import dev.stardust.scheduler.move.MoveStep;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import java.util.ArrayList;
@@ -27,32 +31,26 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/**
- * Runs the steps of a user's request to move a VM, and the VMs that share its volumes, one after another. The cluster
- * is consistent after each step, so a new request continues an interrupted one.
- */
-final class GroupMove {
+/** One request of {@code stardust migrate}: chooses the move, and reports its steps to the user as one migration. */
+final class MigrationJob implements MoveExecutor.Listener {
     /** For a VM that starts, or falls asleep again, on its target. */
     private static final RetryPolicy SETTLING = RetryPolicy.POLL.withinSeconds(120);
 
     /** For the source to give up its copies of the volumes. */
     private static final RetryPolicy RELEASE = RetryPolicy.POLL.withinSeconds(10);
 
-    private final MigrationService service;
-    private final Member member;
+    private final Catalog catalog;
+    private final HostDesk hosts;
     private final String vm;
-    private final MovePlan.Restart restart;
-    private final Terms terms;
     private final Job job;
 
     private final List<Migration> finished = new ArrayList<>();
     private final Set<String> restarted = new HashSet<>();
-    private String source;
-    private String target;
+    private ChosenMove move;
+    private String targetName;
     private MovePlan first;
 
     /** The step that has moved the requested VM, and the API's name for its method. */
@@ -60,21 +58,20 @@ final class GroupMove {
 
     private String method;
 
-    GroupMove(MigrationService service, String vm, boolean restart, Terms terms, Job job) {
-        this.service = service;
-        this.member = service.node().get();
+    MigrationJob(Catalog catalog, HostDesk hosts, String vm, Job job) {
+        this.catalog = catalog;
+        this.hosts = hosts;
         this.vm = vm;
-        this.restart = restart ? MovePlan.Restart.ALWAYS : MovePlan.Restart.NEVER;
-        this.terms = terms;
         this.job = job;
     }
 
     /** @param chosen the id of the target host; empty to let the scheduler choose */
-    CompletionStage<Migration> start(Picture picture, Optional<String> chosen) {
-        source = picture.placed(vm).host();
-        return lookAtSource().thenCompose(views -> {
-            first = MovePlan.of(picture, vm, views, restart);
-            target = chosen.orElseGet(() -> first.chooseTarget(picture));
+    CompletionStage<Migration> run(
+            MoveExecutor executor, Picture picture, Optional<String> chosen, ChosenMove.Mode mode, Terms terms) {
+        String source = picture.placed(vm).host();
+        return hosts.look(source).exceptionally(silent -> Map.of()).thenCompose(views -> {
+            first = MovePlan.of(picture, vm, views, mode.restart());
+            String target = chosen.orElseGet(() -> first.chooseTarget(picture));
             first.requireTarget(picture, target);
             if (terms.downtimeMs() != 0 && !first.restarts().isEmpty()) {
                 throw new ClusterException(
@@ -88,48 +85,34 @@ final class GroupMove {
                         "cannot move VM " + vm + " by post-copy: it moves by a restart. Omit --post-copy");
             }
             boolean ran = views.containsKey(vm) && views.get(vm).in(VmState.RUNNING);
-            return step(picture, first)
-                    .exceptionallyCompose(this::explainRemainder)
+            move = new ChosenMove(first.vms(), source, target, mode, null, terms);
+            targetName = picture.hostName(target);
+            return executor.run(picture, move, first, this)
+                    .thenCompose(moved -> awaitRelease())
                     .thenCompose(moved -> ran && first.live().contains(vm) && restarted.isEmpty()
                             ? CompletableFuture.completedStage(VmState.RUNNING.label())
-                            : settledState(picture.hostName(target)))
+                            : settledState())
                     .thenApply(this::result);
         });
     }
 
-    private CompletionStage<Map<String, VmView>> lookAtSource() {
-        return member.hostDesk().look(source).exceptionally(silent -> Map.of());
+    @Override
+    public void progress(MoveStep.Transfer step, MigrationProgress progress) {
+        job.partial(afterEarlierSteps(MoveViews.describe(step.name(), targetName, progress)));
     }
 
-    private CompletionStage<Void> step(Picture picture, MovePlan plan) {
-        Optional<OfflineMove> offline = plan.offlineStep(picture, target, null);
-        List<String> moving =
-                offline.map(move -> List.copyOf(move.vms().keySet())).orElse(List.of(plan.next()));
-        Consumer<Migration> progress = soFar -> job.partial(afterEarlierSteps(soFar));
-        CompletionStage<Migration> done = offline.map(move -> move.copies()
-                        ? service.moveOffline(picture, move, move.volumes().get(0), Set.of(), terms, progress)
-                        : service.moveOffline(picture, move, plan.next(), plan.restarts(), terms, progress))
-                .orElseGet(() -> service.migrateLive(picture, plan.next(), target, null, terms, progress));
-        return done.thenCompose(result -> {
-            finished.add(result);
-            plan.restarts().stream().filter(moving::contains).forEach(restarted::add);
-            if (moving.contains(vm)) {
-                own = result;
-                method = MigrationService.methodOf(plan, vm);
-            }
-            return moving.containsAll(plan.vms()) ? awaitRelease() : nextStep();
-        });
-    }
-
-    private CompletionStage<Void> nextStep() {
-        return lookAtSource().thenCompose(views -> member.catalog().current().thenCompose(picture -> remaining(picture)
-                .findFirst()
-                .map(next -> step(picture, MovePlan.of(picture, next, views, restart)))
-                .orElseGet(this::awaitRelease)));
-    }
-
-    private Stream<String> remaining(Picture picture) {
-        return first.vms().stream().filter(each -> picture.isOn(each, source));
+    @Override
+    public void finished(MoveStep.Transfer step, MigrationProgress progress) {
+        Migration result = MoveViews.describe(step.name(), targetName, progress);
+        finished.add(result);
+        if (step instanceof MoveStep.Offline offline) {
+            restarted.addAll(offline.restarts());
+        }
+        if (step.vms().contains(vm)) {
+            own = result;
+            method =
+                    step instanceof MoveStep.Live ? Moves.LIVE : restarted.contains(vm) ? Moves.RESTART : Moves.OFFLINE;
+        }
     }
 
     /** Lets the user write to the volumes as soon as the command returns. A late release is no failure of the move. */
@@ -140,27 +123,11 @@ final class GroupMove {
                         .isEmpty());
         return first.volumes().isEmpty()
                 ? CompletableFuture.completedStage(null)
-                : RELEASE.repeatUntil(released, member.catalog()::shown).thenAccept(picture -> {});
-    }
-
-    private CompletionStage<Void> explainRemainder(Throwable failure) {
-        Picture picture = member.catalog().now();
-        List<String> moved =
-                first.vms().stream().filter(each -> picture.isOn(each, target)).toList();
-        Optional<String> next = remaining(picture).findFirst();
-        if (moved.isEmpty() || next.isEmpty()) {
-            return CompletableFuture.failedStage(failure);
-        }
-        return CompletableFuture.failedStage(new ClusterException(
-                Causes.of(failure) instanceof ClusterException e ? e.code() : ErrorCode.INTERNAL,
-                Causes.text(failure) + ". Already on " + picture.hostName(target) + ": " + String.join(", ", moved)
-                        + ". Run 'stardust migrate " + next.get()
-                        + "' to move the other VMs there, or 'stardust migrate "
-                        + moved.get(0) + "' to move these back"));
+                : RELEASE.repeatUntil(released, catalog::shown).thenAccept(picture -> {});
     }
 
     /** Waits until the moved VMs have restarted or fallen asleep again, and returns the state of the requested VM. */
-    private CompletionStage<String> settledState(String targetName) {
+    private CompletionStage<String> settledState() {
         Map<String, Long> arrivedMs = new ConcurrentHashMap<>();
         Predicate<VmView> awaitsRestart = view -> restarted.contains(view.name())
                 && view.in(VmState.STOPPED, VmState.ENDED)
@@ -172,8 +139,7 @@ final class GroupMove {
                         .map(views::get)
                         .filter(Objects::nonNull)
                         .noneMatch(view -> awaitsRestart.test(view) || view.operation() != null);
-        return SETTLING.repeatUntil(
-                        settled, () -> member.hostDesk().look(target).exceptionally(silent -> null))
+        return SETTLING.repeatUntil(settled, () -> hosts.look(move.target()).exceptionally(silent -> null))
                 .thenApply(views -> {
                     if (views == null || (!restarted.isEmpty() && !settled.test(views))) {
                         throw new ClusterException(
@@ -184,7 +150,7 @@ final class GroupMove {
                     restarted.stream()
                             .map(views::get)
                             .filter(Objects::nonNull)
-                            .forEach(view -> MigrationService.requireNotFailed(view, targetName));
+                            .forEach(view -> MigrationClient.requireNotFailed(view, targetName));
                     return views.containsKey(vm) ? views.get(vm).state() : VmState.GONE.label();
                 });
     }
@@ -199,9 +165,7 @@ final class GroupMove {
 
     private Migration result(String state) {
         if (own == null) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "cannot move VM " + vm + ": another request has moved or removed it. See 'stardust ps'");
+            throw move.superseded();
         }
         return combine(
                 vm,

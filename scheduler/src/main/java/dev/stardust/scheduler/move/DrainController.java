@@ -1,14 +1,15 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.move;
 
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.placement.Disruptions;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
 import dev.stardust.scheduler.placement.DrainPlan.Step;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmState;
@@ -19,25 +20,21 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiFunction;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 
-/** Moves VMs and volumes off drained hosts, a few at a time, as each host's {@link DrainPlan} specifies. Runs on the leader. */
-final class DrainController {
+/**
+ * Chooses which moves of each drained host's {@link DrainPlan} start now, a few at a time. Runs on the leader. It chooses
+ * again after each step, because a deadline, {@code node ready} or an unavailable replica can change the plan.
+ */
+public final class DrainController {
     private static final int MAX_CONCURRENT_MOVES = 2;
     private static final RetryPolicy MOVES = RetryPolicy.everyMs(30_000);
 
@@ -47,13 +44,9 @@ final class DrainController {
     /** After this many failed migrations, the VM is reported as stuck. */
     private static final int MAX_FAILURES = 2;
 
-    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
-
     private final Catalog catalog;
     private final HostDesk hosts;
-    private final BiFunction<Attempt, String, CompletionStage<Scheduler.Decided>> move;
-    private final BiFunction<OfflineMove, Set<String>, CompletionStage<Scheduler.Decided>> moveOffline;
-    private final Consumer<Attempt> relocate;
+    private final MoveExecutor executor;
 
     /** The time of the last attempt to move each VM or volume. One whose move failed waits behind the others. */
     private final Map<Item, Long> triedMs = new HashMap<>();
@@ -86,21 +79,14 @@ final class DrainController {
         static final Tries NONE = new Tries(0, "");
     }
 
-    DrainController(
-            Catalog catalog,
-            HostDesk hosts,
-            BiFunction<Attempt, String, CompletionStage<Scheduler.Decided>> move,
-            BiFunction<OfflineMove, Set<String>, CompletionStage<Scheduler.Decided>> moveOffline,
-            Consumer<Attempt> relocate) {
+    public DrainController(Catalog catalog, HostDesk hosts, MoveExecutor executor) {
         this.catalog = catalog;
         this.hosts = hosts;
-        this.move = move;
-        this.moveOffline = moveOffline;
-        this.relocate = relocate;
+        this.executor = executor;
     }
 
     /** Starts the next moves without blocking. A host that does not respond is queried again on the next call. */
-    void tick() {
+    public void tick() {
         Picture picture = catalog.now();
         migrations
                 .keySet()
@@ -108,12 +94,20 @@ final class DrainController {
                         || picture.find(Kind.DRAINS, item.place().host()).isEmpty());
         for (String host : picture.all(Kind.DRAINS).keySet()) {
             if (picture.living().contains(host)) {
-                long seen = restartsSeen();
-                hosts.look(host).thenCompose(views -> catalog.current()
-                        .thenCompose(now -> DrainSurvey.disruptions(now, hosts, host))
-                        .thenAccept(limits -> act(limits, host, views, seen, System.currentTimeMillis())));
+                survey(host);
             }
         }
+    }
+
+    private void survey(String host) {
+        long seen = restartsSeen();
+        CompletionStage<Map<String, VmView>> status = hosts.look(host);
+        status.thenCompose(views -> catalog.current()).thenAccept(picture -> {
+            if (picture.find(Kind.DRAINS, host).isPresent()) {
+                DrainPlanner.current(picture, hosts, host, status)
+                        .thenAcceptBoth(status, (plan, views) -> choose(picture, host, plan, views, seen));
+            }
+        });
     }
 
     /** Returns the number of moves with a restart that have been requested; -1 while one of them has no response yet. */
@@ -122,16 +116,15 @@ final class DrainController {
     }
 
     /** @param seen the result of {@link #restartsSeen} before the hosts were asked */
-    private synchronized void act(Disruptions limits, String host, Map<String, VmView> views, long seen, long nowMs) {
-        Picture picture = limits.picture();
-        DrainEntry drain = picture.find(Kind.DRAINS, host).orElse(null);
-        if (drain == null) {
-            return;
-        }
+    private synchronized void choose(
+            Picture picture, String host, DrainPlan plan, Map<String, VmView> views, long seen) {
+        long nowMs = System.currentTimeMillis();
         triedMs.keySet().removeIf(item -> !item.isThere(picture));
-        DrainPlan plan = new DrainPlan(picture, host, drain, views, nowMs).within(limits);
+        boolean limited = !Disruptions.hostsToAsk(picture, host).isEmpty();
         StopCause cause = StopCause.drainOf(picture.hostName(host));
-        plan.vms().stream().filter(step -> step.fate() == Fate.STOPS).forEach(step -> stop(host, step.vm(), cause));
+        plan.vms().stream()
+                .filter(step -> step.fate() == Fate.STOPS)
+                .forEach(step -> executor.shutDown(host, step.vm(), cause));
         Map<Item, Step> steps = new LinkedHashMap<>();
         plan.vms().forEach(step -> steps.put(Item.vm(picture, step.vm()), step));
         plan.volumes().forEach(step -> steps.put(Item.volume(step.vm(), host), step));
@@ -158,7 +151,7 @@ final class DrainController {
         for (Item item : waiting) {
             RetryPolicy retry = steps.get(item).fate() == Fate.STUCK && restarts.test(item) ? RESTARTS : MOVES;
             // The survey must show every earlier restart, also that of another drain.
-            boolean outdated = restarts.test(item) && !limits.views().isEmpty() && seen != restartsBegun;
+            boolean outdated = restarts.test(item) && limited && seen != restartsBegun;
             if (free > 0
                     && !outdated
                     && isDue(item, retry, nowMs)
@@ -173,54 +166,68 @@ final class DrainController {
         String host = item.place().host();
         String why = "because " + picture.hostName(host) + " is drained";
         if (item.isVolume()) {
-            triedMs.put(item, nowMs);
             // Only the target knows whether the volume fits on its disk, so each attempt goes to the next host.
             List<String> targets = drain.targetsOf(item.name());
             String next = targets.get(migrations.getOrDefault(item, Tries.NONE).count() % targets.size());
-            moveOffline(picture, item, OfflineMove.of(picture, List.of(), List.of(item.name()), next, why), Set.of());
-            return true;
+            return attempt(
+                    picture, item, MoveStep.Offline.ofVolume(picture, item.name(), next, why, Terms.USUAL), nowMs);
         }
         MovePlan plan = drain.moveOf(item.name()).orElseThrow();
-        if (plan.method() == MovePlan.Method.SNAPSHOT && !plan.restarts().isEmpty()) {
-            stop(host, item.name(), StopCause.leaving(picture.hostName(host)));
-            return true;
-        }
         if (plan.method() == MovePlan.Method.LIVE && keepsFailing(item) && drain.mayRestart(item.name())) {
             giveUpLiveMigration(item); // Only an attempt shows that the target's CPU cannot run the guest.
             return true;
         }
-        Optional<OfflineMove> offline =
-                plan.method() == MovePlan.Method.SNAPSHOT ? Optional.empty() : plan.offlineStep(picture, target, why);
-        if (offline.filter(OfflineMove::copies).isPresent()) {
-            return copyVolumes(picture, offline.get(), nowMs);
+        MoveStep step = MoveStep.next(picture, plan, target, why);
+        if (step instanceof MoveStep.Live) {
+            plan.volumes().forEach(volume -> migrations.remove(Item.volume(volume, host)));
         }
-        triedMs.put(item, nowMs);
-        Attempt attempt = new Attempt(
-                UUID.randomUUID().toString(),
-                item.name(),
-                host,
-                target,
-                item.place().epoch());
-        switch (plan.method()) {
-            case LIVE -> {
-                plan.volumes().forEach(volume -> migrations.remove(Item.volume(volume, host)));
-                attempt(item, List.of(item.name()), true, () -> move.apply(attempt, why));
-            }
-            case OFFLINE -> moveOffline(picture, item, offline.orElseThrow(), plan.restarts());
-            case SNAPSHOT -> relocate.accept(attempt);
+        // A copy or a shutdown does not count as an attempt to move the VM, which can therefore follow at once.
+        if (step instanceof MoveStep.BySnapshot snapshot && snapshot.running()) {
+            executor.start(step);
+            return true;
         }
-        return true;
+        boolean copies =
+                step instanceof MoveStep.Offline offline && offline.move().copies();
+        return attempt(picture, copies ? Item.volume(step.name(), host) : item, step, nowMs);
     }
 
-    /** A copy does not count as an attempt to move its VM, which can therefore follow at once. */
-    private boolean copyVolumes(Picture picture, OfflineMove copy, long nowMs) {
-        Item item = Item.volume(copy.volumes().get(0), copy.source());
+    /** Starts a step and counts it for the item. Returns false if the item's last attempt is too recent. */
+    private boolean attempt(Picture picture, Item item, MoveStep step, long nowMs) {
         if (!isDue(item, MOVES, nowMs)) {
             return false;
         }
         triedMs.put(item, nowMs);
-        moveOffline(picture, item, copy, Set.of());
+        Tries earlier = migrations.getOrDefault(item, Tries.NONE);
+        List<String> unexplained = unexplained(picture, step);
+        if (keepsFailing(item) && !unexplained.isEmpty()) {
+            String cause =
+                    earlier.refusal().isEmpty() ? "see 'stardust events " + item.name() + "'" : earlier.refusal();
+            recordFailure(item.place().host(), unexplained, cause);
+        }
+        migrations.put(item, new Tries(earlier.count() + 1, ""));
+        CompletionStage<?> response = executor.start(step).whenComplete((started, failure) -> {
+            if (failure != null && Causes.of(failure) instanceof ClusterException refusal) {
+                migrations.computeIfPresent(item, (same, tries) -> new Tries(tries.count(), refusal.getMessage()));
+            }
+        });
+        if (step instanceof MoveStep.Offline offline && !offline.restarts().isEmpty()) {
+            restartsBegun++;
+            lastRestart = response.toCompletableFuture();
+        }
         return true;
+    }
+
+    /**
+     * Returns the reservations whose repeated failures this class must record. A move of stopped VMs or volumes records its
+     * own failure, unless that is a conflict with another request.
+     */
+    private static List<String> unexplained(Picture picture, MoveStep step) {
+        if (step instanceof MoveStep.Offline offline) {
+            List<String> names = offline.move().names();
+            DrainEntry drain = picture.all(Kind.DRAINS).get(offline.source());
+            return drain.failureOf(names.get(0)).isPresent() ? List.of() : names;
+        }
+        return step instanceof MoveStep.Live ? List.of(step.name()) : List.of();
     }
 
     private boolean isDue(Item item, RetryPolicy retry, long nowMs) {
@@ -245,38 +252,6 @@ final class DrainController {
                 .thenRun(() -> migrations.remove(vm));
     }
 
-    /** The two hosts record the cause of a failure themselves, unless it is a conflict with another request. */
-    private void moveOffline(Picture picture, Item item, OfflineMove offline, Set<String> restarts) {
-        boolean explained = picture.all(Kind.DRAINS)
-                .get(offline.source())
-                .failureOf(offline.names().get(0))
-                .isPresent();
-        attempt(item, offline.names(), !explained, () -> {
-            CompletionStage<Scheduler.Decided> response = moveOffline.apply(offline, restarts);
-            if (!restarts.isEmpty()) {
-                restartsBegun++;
-                lastRestart = response.toCompletableFuture();
-            }
-            return response;
-        });
-    }
-
-    /** @param reports whether to record repeated failures, for the reservations with these names */
-    private void attempt(
-            Item item, List<String> names, boolean reports, Supplier<CompletionStage<Scheduler.Decided>> request) {
-        Tries earlier = migrations.getOrDefault(item, Tries.NONE);
-        if (reports && keepsFailing(item)) {
-            String cause =
-                    earlier.refusal().isEmpty() ? "see 'stardust events " + item.name() + "'" : earlier.refusal();
-            recordFailure(item.place().host(), names, cause);
-        }
-        migrations.put(item, new Tries(earlier.count() + 1, ""));
-        request.get()
-                .thenAccept(decided -> migrations.computeIfPresent(
-                        item,
-                        (same, tries) -> new Tries(tries.count(), decided.code() == null ? "" : decided.message())));
-    }
-
     private void recordFailure(String host, List<String> names, String cause) {
         catalog.change(
                 "recording the failed move of " + names.get(0),
@@ -293,9 +268,5 @@ final class DrainController {
                 && picture.find(Kind.VMS, view.name())
                         .filter(DrainPlan::movesByRestart)
                         .isPresent();
-    }
-
-    private void stop(String host, String vm, StopCause cause) {
-        hosts.tell(host, vm, STOP_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.END, null, cause, told));
     }
 }

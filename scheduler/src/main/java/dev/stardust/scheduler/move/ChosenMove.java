@@ -1,0 +1,63 @@
+package dev.stardust.scheduler.move;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.scheduler.placement.RebalancePlan;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+
+/**
+ * The decision to move a VM, and the VMs that share its volumes, to another host.
+ *
+ * @param vms the chosen VM, followed by the others
+ * @param why a phrase such as "to rebalance the cluster"; null if a user chose the VM
+ */
+public record ChosenMove(List<String> vms, String source, String target, Mode mode, String why, Terms terms) {
+    /** The origin of a move, which decides what it may do to its VMs. The names are stored in the cluster state. */
+    public enum Mode {
+        /** Each VM moves in the way that its state allows. */
+        MIGRATE,
+        /** Running VMs are restarted on the target. */
+        RESTART,
+        /** VMs move only by live migration. */
+        REBALANCE,
+        /** Like {@link #REBALANCE}, but no user waits for the result. */
+        AUTO_REBALANCE;
+
+        public MovePlan.Restart restart() {
+            return this == RESTART ? MovePlan.Restart.ALWAYS : MovePlan.Restart.NEVER;
+        }
+
+        boolean isLiveOnly() {
+            return this == REBALANCE || this == AUTO_REBALANCE;
+        }
+    }
+
+    /** Returns the move that a rebalance has proposed for this cluster state. */
+    public static ChosenMove toRebalance(Picture picture, RebalancePlan.Step step, boolean automatic) {
+        return new ChosenMove(
+                MovePlan.sharingVolumes(picture, step.vm()),
+                step.from(),
+                step.to(),
+                automatic ? Mode.AUTO_REBALANCE : Mode.REBALANCE,
+                (automatic ? "to rebalance the cluster: " : "for balance: ") + step.why(),
+                Terms.USUAL);
+    }
+
+    String vm() {
+        return vms.get(0);
+    }
+
+    List<String> vmsOn(Picture picture, String host) {
+        return vms.stream().filter(vm -> picture.isOn(vm, host)).toList();
+    }
+
+    /** Returns the error for a move whose VM has left the source in another way. */
+    public ClusterException superseded() {
+        return new ClusterException(
+                ErrorCode.CONFLICT,
+                "cannot move VM " + vm() + ": another request has moved or removed it. See 'stardust ps'");
+    }
+}

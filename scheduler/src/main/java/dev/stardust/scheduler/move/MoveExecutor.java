@@ -1,0 +1,292 @@
+package dev.stardust.scheduler.move;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Executes all moves of VMs and volumes. It submits each {@link MoveStep} to the leader's scheduler, follows the step on
+ * its source host, and plans the next one.
+ *
+ * <p>A user's request runs on the node that has received it, and all other moves run on the leader. Work of more than
+ * one step is stored as {@link PendingMove} entries, so that the leader can continue it. Thread-safe.
+ */
+public final class MoveExecutor {
+    private static final Logger LOG = LoggerFactory.getLogger(MoveExecutor.class);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+    /** An entry that stayed behind would make the leader repeat a failed move after this node's next restart. */
+    private static final RetryPolicy DELETION = RetryPolicy.BACKOFF.within(Duration.ofDays(1));
+
+    /** Observes the steps of one move. */
+    public interface Listener {
+        Listener NONE = new Listener() {};
+
+        default void progress(MoveStep.Transfer step, MigrationProgress progress) {}
+
+        default void finished(MoveStep.Transfer step, MigrationProgress result) {}
+    }
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final EventLog events;
+    private final Function<MoveStep, CompletionStage<?>> scheduler;
+
+    /** Null for the leader's executor. */
+    private final String host;
+
+    private final String id = UUID.randomUUID().toString();
+
+    /** The moves of each job that runs here. */
+    private final Map<String, List<ChosenMove>> jobs = new ConcurrentHashMap<>();
+
+    private MoveExecutor(
+            String host,
+            Catalog catalog,
+            HostDesk hosts,
+            EventLog events,
+            Function<MoveStep, CompletionStage<?>> scheduler) {
+        this.host = host;
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.events = events;
+        this.scheduler = scheduler;
+    }
+
+    /**
+     * Creates an executor for the requests that the node of this host receives.
+     *
+     * @param scheduler submits a step; the stage completes when the step has started, or fails with the refusal
+     */
+    public static MoveExecutor onNode(
+            String host,
+            Catalog catalog,
+            HostDesk hosts,
+            EventLog events,
+            Function<MoveStep, CompletionStage<?>> scheduler) {
+        return new MoveExecutor(host, catalog, hosts, events, scheduler);
+    }
+
+    /** Like {@link #onNode}, for a scheduler's own moves. They pass to the next leader after an election. */
+    public static MoveExecutor onLeader(
+            Catalog catalog, HostDesk hosts, EventLog events, Function<MoveStep, CompletionStage<?>> scheduler) {
+        return new MoveExecutor(null, catalog, hosts, events, scheduler);
+    }
+
+    /** Starts one step, for a caller that chooses again after each. Completes when the step has started. */
+    CompletionStage<?> start(MoveStep step) {
+        if (step instanceof MoveStep.BySnapshot snapshot && snapshot.running()) {
+            String source = snapshot.attempt().source();
+            return shutDown(source, step.name(), StopCause.leaving(catalog.now().hostName(source)));
+        }
+        return scheduler.apply(step);
+    }
+
+    CompletionStage<?> shutDown(String source, String vm, StopCause cause) {
+        return hosts.tell(
+                source, vm, STOP_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.END, null, cause, told));
+    }
+
+    /** Runs one step, and returns its last progress. */
+    public CompletionStage<MigrationProgress> run(MoveStep.Transfer step, Consumer<MigrationProgress> progress) {
+        return start(step).thenCompose(started -> follow(step, progress));
+    }
+
+    /** Runs a move, starting with the plan that the caller has checked. */
+    public CompletionStage<Void> run(Picture picture, ChosenMove move, MovePlan plan, Listener listener) {
+        return asJob(picture, List.of(move), listener, runs -> runs.get(0).startWith(picture, plan));
+    }
+
+    /**
+     * Runs moves one after another. A failed move does not stop the later ones.
+     *
+     * @param outcomes receives each move with its failure, or with null
+     */
+    public CompletionStage<Void> runAll(
+            Picture picture, List<ChosenMove> moves, BiConsumer<ChosenMove, Throwable> outcomes) {
+        return asJob(picture, moves, Listener.NONE, runs -> inOrder(runs, MoveRun::start, outcomes));
+    }
+
+    private CompletionStage<Void> asJob(
+            Picture picture,
+            List<ChosenMove> moves,
+            Listener listener,
+            Function<List<MoveRun>, CompletionStage<Void>> work) {
+        String job = UUID.randomUUID().toString();
+        PendingMove.Owner owner = ownerIn(picture);
+        // An older node would collect no garbage while the cluster state has a key that it does not know.
+        boolean stores = picture.allHaveLevel(HostEntry.MOVES_LEVEL)
+                && (moves.size() > 1 || moves.stream().anyMatch(move -> MovePlan.takesSteps(picture, move.vm())));
+        List<MoveRun> runs = new ArrayList<>();
+        Map<String, Op> entries = new TreeMap<>();
+        for (ChosenMove move : moves) {
+            String name = stores ? PendingMove.nameOf(job, runs.size()) : null;
+            PendingMove entry = new PendingMove(move, owner);
+            runs.add(new MoveRun(this, catalog, hosts, name, entry, listener));
+            if (stores) {
+                entries.put(name, entry.put(name));
+            }
+        }
+        jobs.put(job, moves);
+        return store(entries, owner)
+                .thenCompose(stored -> work.apply(runs))
+                .whenComplete((done, failure) -> jobs.remove(job));
+    }
+
+    private PendingMove.Owner ownerIn(Picture picture) {
+        return new PendingMove.Owner(
+                host, host == null ? id : picture.find(Kind.ALIVE, host).orElse(id));
+    }
+
+    private CompletionStage<Void> store(Map<String, Op> entries, PendingMove.Owner owner) {
+        if (entries.isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        Change<Void> change = new Change<>(List.of(), List.copyOf(entries.values()), null);
+        return catalog.change("storing a move", now -> change).whenComplete((stored, failure) -> {
+            if (failure != null) { // The transaction may have been applied.
+                entries.keySet().forEach(name -> delete(name, owner));
+            }
+        });
+    }
+
+    private static CompletionStage<Void> inOrder(
+            List<MoveRun> runs,
+            Function<MoveRun, CompletionStage<Void>> start,
+            BiConsumer<ChosenMove, Throwable> outcomes) {
+        CompletionStage<Void> all = CompletableFuture.completedStage(null);
+        for (MoveRun run : runs) {
+            all = all.thenCompose(previous -> start.apply(run)).handle((done, failure) -> {
+                outcomes.accept(run.move(), failure);
+                return null;
+            });
+        }
+        return all;
+    }
+
+    /** Continues the stored moves whose owner is gone, and completes when they have ended. The leader calls it periodically. */
+    public CompletionStage<Void> resumeAbandoned() {
+        Picture picture = catalog.now();
+        List<CompletableFuture<Void>> resumed = new ArrayList<>();
+        PendingMove.all(picture).forEach((name, entry) -> {
+            String job = PendingMove.jobOf(name);
+            if (!picture.isGathering()
+                    && !entry.owner().isLiveNode(picture)
+                    && jobs.putIfAbsent(job, List.of()) == null) {
+                resumed.add(resume(job)
+                        .whenComplete((done, failure) -> jobs.remove(job))
+                        .toCompletableFuture());
+            }
+        });
+        return CompletableFuture.allOf(resumed.toArray(CompletableFuture[]::new));
+    }
+
+    private CompletionStage<Void> resume(String job) {
+        return catalog.change(
+                        "resuming a move",
+                        now -> PendingMove.takeOver(
+                                now, job, ownerIn(now), catalog.leaderTerm().orElseThrow()))
+                .thenCompose(taken -> {
+                    List<MoveRun> runs = new ArrayList<>();
+                    taken.forEach(
+                            (name, entry) -> runs.add(new MoveRun(this, catalog, hosts, name, entry, Listener.NONE)));
+                    return inOrder(runs, MoveRun::resume, this::reportResumed);
+                });
+    }
+
+    private void reportResumed(ChosenMove move, Throwable failure) {
+        if (!isDeposed()) {
+            addEvent(
+                    move.vm(),
+                    "the leader resumed its move to " + catalog.now().hostName(move.target())
+                            + (failure == null ? ", which has finished" : ", which failed: " + Causes.text(failure)));
+        }
+    }
+
+    /** Returns the sources and targets of the moves that run here or are stored. */
+    public Set<String> busyHosts(Picture picture) {
+        return Stream.concat(
+                        jobs.values().stream().flatMap(List::stream),
+                        PendingMove.all(picture).values().stream().map(PendingMove::move))
+                .flatMap(move -> Stream.of(move.source(), move.target()))
+                .collect(Collectors.toSet());
+    }
+
+    /** Deletes the stored moves of a VM. Call it before cancelling their current step, which the leader could otherwise repeat. */
+    public static CompletionStage<Void> cancelPending(Catalog catalog, String vm) {
+        List<Op> deletions = PendingMove.all(catalog.now()).entrySet().stream()
+                .filter(entry -> entry.getValue().move().vms().contains(vm))
+                .map(entry -> Kind.PENDING_MOVES.delete(entry.getKey()))
+                .toList();
+        return deletions.isEmpty()
+                ? CompletableFuture.completedStage(null)
+                : catalog.change("cancelling the move of VM " + vm, now -> new Change<>(List.of(), deletions, null));
+    }
+
+    /** Whether this executor's moves now belong to another leader. */
+    boolean isDeposed() {
+        return host == null && catalog.leaderTerm().isEmpty();
+    }
+
+    /** Deletes a stored move. Completes after the first attempt, and repeats a failed one in the background. */
+    CompletionStage<Void> delete(String name, PendingMove.Owner owner) {
+        Supplier<CompletionStage<Boolean>> attempt =
+                () -> catalog.change("ending a move", now -> PendingMove.delete(now, name, owner))
+                        .handle((done, failure) -> failure == null);
+        return attempt.get().thenAccept(deleted -> {
+            if (!deleted) {
+                LOG.warn("cannot delete the ended move {} from the cluster state yet", name);
+                DELETION.repeatUntil(Boolean::booleanValue, attempt);
+            }
+        });
+    }
+
+    /** Follows a step that has started. Fails with the reason if the step does not arrive. */
+    CompletionStage<MigrationProgress> follow(MoveStep.Transfer step, Consumer<MigrationProgress> progress) {
+        String from = catalog.now().hostName(step.source());
+        String to = catalog.now().hostName(step.target());
+        return new MigrationPoller(catalog, hosts, step, from, to, progress)
+                .await()
+                .thenApply(done -> {
+                    if (step instanceof MoveStep.Live live && !live.automatic()) {
+                        String pause =
+                                done.pausedUs() == 0 ? "" : ", with a pause of " + done.pausedUs() / 1000 + " ms";
+                        addEvent(step.name(), "has moved from " + from + " to " + to + pause);
+                    }
+                    return done;
+                });
+    }
+
+    private void addEvent(String vm, String text) {
+        events.addForVm(vm, catalog.now().idOf(vm), text);
+    }
+}

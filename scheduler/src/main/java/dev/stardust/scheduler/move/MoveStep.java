@@ -1,0 +1,166 @@
+package dev.stardust.scheduler.move;
+
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+
+/** One step of a move. Once a step has started, its hosts finish or undo it. The cluster is consistent after each step. */
+public sealed interface MoveStep {
+    /** Returns the VM or the volume that progress and errors name. */
+    String name();
+
+    /** Returns the id of the host that the move goes to. */
+    String target();
+
+    /** A step in which the source sends data to the target, and reports its progress. */
+    sealed interface Transfer extends MoveStep {
+        String id();
+
+        String source();
+
+        /** Returns the VMs that change their host; empty if only volumes are sent. */
+        Set<String> vms();
+
+        boolean hasArrived(Picture picture);
+    }
+
+    /**
+     * A live migration.
+     *
+     * @param why see {@link ChosenMove#why}
+     * @param automatic whether automatic rebalancing chose it
+     */
+    record Live(Attempt attempt, String why, Terms terms, boolean automatic) implements Transfer {
+        public static Live of(Picture picture, String vm, String target, String why) {
+            return new Live(newAttempt(picture, vm, target), why, Terms.USUAL, false);
+        }
+
+        @Override
+        public String name() {
+            return attempt.vm();
+        }
+
+        @Override
+        public String id() {
+            return attempt.id();
+        }
+
+        @Override
+        public String source() {
+            return attempt.source();
+        }
+
+        @Override
+        public String target() {
+            return attempt.target();
+        }
+
+        @Override
+        public Set<String> vms() {
+            return Set.of(name());
+        }
+
+        @Override
+        public boolean hasArrived(Picture picture) {
+            return picture.isAt(name(), target(), attempt.epoch() + 1);
+        }
+    }
+
+    /**
+     * A move of stopped VMs or of an unused volume, or a copy of volumes.
+     *
+     * @param restarts the VMs that may be shut down for it
+     */
+    record Offline(OfflineMove move, String name, Set<String> restarts, Terms terms) implements Transfer {
+        public static Offline ofVolume(Picture picture, String volume, String target, String why, Terms terms) {
+            return new Offline(
+                    OfflineMove.of(picture, List.of(), List.of(volume), target, why), volume, Set.of(), terms);
+        }
+
+        @Override
+        public String id() {
+            return move.id();
+        }
+
+        @Override
+        public String source() {
+            return move.source();
+        }
+
+        @Override
+        public String target() {
+            return move.target();
+        }
+
+        @Override
+        public Set<String> vms() {
+            return move.vms().keySet();
+        }
+
+        @Override
+        public boolean hasArrived(Picture picture) {
+            return move.hasArrived(picture);
+        }
+    }
+
+    /**
+     * A move through the chunk store, which the leader itself runs for a drain in a cluster with older nodes.
+     *
+     * @param running whether the VM still runs. The step then only shuts it down
+     */
+    record BySnapshot(Attempt attempt, boolean running) implements MoveStep {
+        @Override
+        public String name() {
+            return attempt.vm();
+        }
+
+        @Override
+        public String target() {
+            return attempt.target();
+        }
+    }
+
+    /** Returns the next step of a plan, with the default options. */
+    static MoveStep next(Picture picture, MovePlan plan, String target, String why) {
+        return plan.method() == MovePlan.Method.SNAPSHOT
+                ? new BySnapshot(
+                        newAttempt(picture, plan.next(), target),
+                        !plan.restarts().isEmpty())
+                : nextTransfer(picture, plan, target, why, Terms.USUAL, false);
+    }
+
+    /** Returns the next step of a chosen move. */
+    static Transfer next(Picture picture, MovePlan plan, ChosenMove move) {
+        return nextTransfer(
+                picture, plan, move.target(), move.why(), move.terms(), move.mode() == ChosenMove.Mode.AUTO_REBALANCE);
+    }
+
+    private static Transfer nextTransfer(
+            Picture picture, MovePlan plan, String target, String why, Terms terms, boolean automatic) {
+        OfflineMove offline = plan.offlineStep(picture, target, why).orElse(null);
+        if (offline != null) {
+            return offline.copies()
+                    ? new Offline(offline, offline.volumes().get(0), Set.of(), terms)
+                    : new Offline(offline, plan.next(), plan.restarts(), terms);
+        }
+        if (!terms.equals(Terms.USUAL)) {
+            picture.requireUpgraded();
+        }
+        if (terms.postCopy()) {
+            picture.requireLevel(HostEntry.LIVE_MOVE_LEVEL);
+        }
+        return new Live(newAttempt(picture, plan.next(), target), why, terms, automatic);
+    }
+
+    private static Attempt newAttempt(Picture picture, String vm, String target) {
+        Placement place = picture.placed(vm);
+        return new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
+    }
+}

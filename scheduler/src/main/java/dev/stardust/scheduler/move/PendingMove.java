@@ -1,0 +1,81 @@
+package dev.stardust.scheduler.move;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * The value of {@code pending-moves/JOB/POSITION}: a move that the leader continues if its owner is gone. The moves of
+ * one job run in the order of their keys.
+ */
+record PendingMove(ChosenMove move, Owner owner) {
+    /**
+     * The executor that runs a move.
+     *
+     * @param host the host whose node has received the user's request; null for a leader's executor
+     * @param id the boot id of that node, or a random id of the leader's executor
+     */
+    record Owner(String host, String id) {
+        boolean isLiveNode(Picture picture) {
+            return host != null && picture.find(Kind.ALIVE, host).equals(Optional.of(id));
+        }
+    }
+
+    static String nameOf(String job, int position) {
+        return String.format(Locale.ROOT, "%s/%04d", job, position);
+    }
+
+    static String jobOf(String name) {
+        return name.split("/", 2)[0];
+    }
+
+    static Optional<PendingMove> find(Picture picture, String name) {
+        return picture.find(Kind.PENDING_MOVES, name).map(json -> Json.read(json, PendingMove.class));
+    }
+
+    /** Returns a modifiable copy of all entries, sorted by name. */
+    static Map<String, PendingMove> all(Picture picture) {
+        Map<String, PendingMove> all = new TreeMap<>();
+        picture.all(Kind.PENDING_MOVES).forEach((name, json) -> all.put(name, Json.read(json, PendingMove.class)));
+        return all;
+    }
+
+    Op put(String name) {
+        return Kind.PENDING_MOVES.put(name, Json.write(this));
+    }
+
+    /** Returns the transaction that deletes an entry, unless another executor has taken it over. */
+    static Change<Void> delete(Picture picture, String name, Owner owner) {
+        return new Change<>(
+                List.of(picture.unchanged(Kind.PENDING_MOVES, name)),
+                find(picture, name)
+                        .filter(entry -> entry.owner().equals(owner))
+                        .map(entry -> List.of(Kind.PENDING_MOVES.delete(name)))
+                        .orElse(List.of()),
+                null);
+    }
+
+    /** Returns the transaction that gives the abandoned moves of a job to the leader. Its result is those moves. */
+    static Change<Map<String, PendingMove>> takeOver(Picture picture, String job, Owner leader, long term) {
+        Map<String, PendingMove> taken = all(picture);
+        taken.keySet().removeIf(name -> !jobOf(name).equals(job));
+        taken.values().removeIf(entry -> entry.owner().isLiveNode(picture));
+        taken.replaceAll((name, entry) -> new PendingMove(entry.move(), leader));
+        List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
+        List<Op> then = new ArrayList<>();
+        taken.forEach((name, entry) -> {
+            when.add(picture.unchanged(Kind.PENDING_MOVES, name));
+            then.add(entry.put(name));
+        });
+        return new Change<>(when, then, taken);
+    }
+}
