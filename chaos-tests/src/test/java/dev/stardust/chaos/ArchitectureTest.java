@@ -493,7 +493,7 @@ class ArchitectureTest {
      * The records that describe a VM, each with the parameter counts of the released constructors that it keeps besides the canonical one.
      */
     private static final Map<Class<?>, List<Integer>> SPECS = Map.of(
-            VmSpec.class, List.of(13, 14),
+            VmSpec.class, List.of(13, 14, 15),
             ResolvedSpec.class, List.of(12, 15, 16),
             Extras.class, List.of(2, 3),
             Shape.class, List.of(),

@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.LegacyReplicaGroups;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -30,6 +31,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Validates, plans and deploys deployment files. */
 public record DeploymentService(Supplier<Member> node, SpecResolver resolver, VmStarter starter) {
@@ -140,8 +142,9 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
     /** Starts the VMs of the current revision as they are. A request that scales every entry to its present size does that. */
     CompletionStage<Plan> start(Revision revision, Job job) {
         DeploymentSpec spec = withoutCanary(revision);
+        // A leader of 0.3 looks for the group that it guesses.
         Set<String> entries = spec.vms().stream()
-                .map(vm -> vm.name().replaceFirst("-[0-9]+$", ""))
+                .flatMap(vm -> Stream.of(vm.replicaGroup(), LegacyReplicaGroups.guess(vm.name())))
                 .collect(Collectors.toSet());
         return deploy(
                 new DeploymentSpec(spec.name(), spec.vms(), spec.update()),

@@ -150,6 +150,7 @@ class CopiedSettingsTest {
             .build();
 
     private static final Map<String, String> NOT_SETTINGS = Map.ofEntries(
+            entry("replicaGroup", "a relation between the VMs of a deployment"),
             entry("asked", "a digest of the deployment file"),
             entry("command", "a digest of the deployment file"),
             entry("at", "the VM's history"),

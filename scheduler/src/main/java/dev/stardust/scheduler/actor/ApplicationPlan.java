@@ -19,9 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** The parts of a deploy's plan that concern dependencies, secrets, canaries and extra replicas. Has no side effects. */
 final class ApplicationPlan {
@@ -80,18 +78,12 @@ final class ApplicationPlan {
         }
     }
 
-    /** Returns a test of whether a VM that is not in the file belongs to an entry with {@code pruneReplicas}. */
-    static Predicate<String> surplus(List<VmEntry> wanted) {
-        Set<String> entries = wanted.stream()
+    /** Returns the replica groups with {@code pruneReplicas}. */
+    static Set<String> prunedGroups(List<VmEntry> wanted) {
+        return wanted.stream()
                 .filter(vm -> vm.ruled().pruneReplicas() != null)
-                .map(vm -> vm.spec().name())
-                .flatMap(vm -> Stream.of(vm, withoutNumber(vm)))
+                .map(VmEntry::replicaGroupOrGuess)
                 .collect(Collectors.toSet());
-        return vm -> entries.contains(vm) || entries.contains(withoutNumber(vm));
-    }
-
-    private static String withoutNumber(String vm) {
-        return vm.replaceFirst("-[0-9]+$", "");
     }
 
     /**
@@ -115,7 +107,7 @@ final class ApplicationPlan {
             Startup startup = vm.ruled().startup();
             int number = counts.merge(startup.entry(), 1, Integer::sum);
             if (number <= update.surge()) {
-                extra.add(vm.with(vm.spec().named(Startup.surgeName(change.vm(), number)))
+                extra.add(vm.with(vm.spec().named(Startup.surgeName(vm.replicaGroupOrGuess(), number)))
                         .under(vm.ruled().toBuilder().startup(startup.surging()).build()));
             }
         }

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.actor;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Update;
 import java.util.List;
 import java.util.Set;
@@ -109,7 +110,7 @@ public record DeployOptions(
         return purpose == Purpose.PARTIAL;
     }
 
-    boolean reaches(String vm) {
-        return scaled.isEmpty() || scaled.contains(vm.replaceFirst("-[0-9]+$", ""));
+    boolean reaches(VmEntry vm) {
+        return scaled.isEmpty() || vm.belongsTo(scaled);
     }
 }

@@ -48,7 +48,6 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -366,17 +365,17 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
-        Predicate<String> isSurplus =
-                ApplicationPlan.surplus(options.partial() || !options.scaled().isEmpty() ? List.of() : volumes.vms());
+        Set<String> pruned = ApplicationPlan.prunedGroups(
+                options.partial() || !options.scaled().isEmpty() ? List.of() : volumes.vms());
         for (String name :
                 deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
             Placement place = picture.placements().get(name);
             if (place != null && !there.contains(name)) {
                 VmEntry entry = picture.vms().get(name);
                 // A halted update leaves its extra replicas behind.
-                boolean stops = (options.prune() && options.reaches(name))
+                boolean stops = (options.prune() && options.reaches(entry))
                         || entry.ruled().has(Startup.Role.SURGE)
-                        || isSurplus.test(name);
+                        || entry.belongsTo(pruned);
                 steps.add(new Step(
                         VmChange.of(name, place.host(), stops ? VmChange.Kind.STOP : VmChange.Kind.GONE),
                         entry,

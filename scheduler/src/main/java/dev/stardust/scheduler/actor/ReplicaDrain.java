@@ -45,7 +45,8 @@ final class ReplicaDrain {
     static boolean hasSubstitute(NetworkMember member, Picture picture) {
         ClusterInterface own = member.settings();
         // The VM's own replicas come first, so that a large update does not search all members for each VM.
-        List<String> replicas = picture.namesUnder(Kind.ADDRESSES, member.vm().replaceFirst("[0-9]+$", ""));
+        String group = picture.vms().get(member.vm()).replicaGroupOrGuess();
+        List<String> replicas = picture.namesUnder(Kind.ADDRESSES, group + "-");
         return member.service() == NetworkMember.Service.IN
                 && Stream.of(replicas, picture.all(Kind.ADDRESSES).keySet())
                         .flatMap(Collection::stream)

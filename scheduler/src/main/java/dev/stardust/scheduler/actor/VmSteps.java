@@ -85,7 +85,7 @@ final class VmSteps {
         }
         if (isKeptByScale(before)) {
             return new Step(
-                    VmChange.of(name, place.host(), options.reaches(name) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
+                    VmChange.of(name, place.host(), options.reaches(wanted) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
                     before,
                     before,
                     place);
@@ -169,8 +169,12 @@ final class VmSteps {
     private VmEntry target(VmEntry before, VmEntry wanted) {
         VmEntry made = before.asMade();
         boolean sameFile = wanted.asked() != null && wanted.asked().equals(before.asked());
-        VmEntry unchanged =
-                made.labelled(wanted.labels()).scheduled(wanted.snapshots()).under(wanted.rules());
+        VmEntry unchanged = made.toBuilder()
+                .labels(wanted.labels())
+                .snapshots(wanted.snapshots())
+                .rules(wanted.rules())
+                .replicaGroup(wanted.replicaGroup())
+                .build();
         if (sameFile && before.drift() == null) {
             return unchanged;
         }

@@ -1,7 +1,9 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.LegacyReplicaGroups;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
@@ -33,6 +35,8 @@ import java.util.function.ToIntFunction;
  * @param revision the revision of its deployment that it runs; null if it has no deployment or an older version
  *     wrote the entry
  * @param drift the fields that {@code update} or {@code device} changed since the VM was created or deployed, or null
+ * @param replicaGroup the name of the VM's entry in the deployment file, with the deployment's prefix; null for a
+ *     standalone VM, or if Stardust 0.3 or earlier wrote the entry
  */
 public record VmEntry(
         ResolvedSpec spec,
@@ -47,7 +51,8 @@ public record VmEntry(
         SnapshotPolicy snapshots,
         Rules rules,
         VmRevision revision,
-        List<String> drift) {
+        List<String> drift,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String replicaGroup) {
     public VmEntry {
         drift = drift == null || drift.isEmpty() ? null : List.copyOf(new TreeSet<>(drift));
     }
@@ -65,7 +70,7 @@ public record VmEntry(
             ResolvedSpec first,
             SnapshotPolicy snapshots,
             Rules rules) {
-        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null, null);
+        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null, null, null);
     }
 
     /** Creates an entry without a restart policy or placement constraints. */
@@ -101,6 +106,7 @@ public record VmEntry(
                 .at(said.base())
                 .snapshots(said.snapshots())
                 .rules(said.rules().equals(Rules.NONE) ? null : said.rules())
+                .replicaGroup(deployment.isEmpty() ? null : said.replicaGroup())
                 .build();
     }
 
@@ -319,6 +325,19 @@ public record VmEntry(
         return changed.withDrift(fields);
     }
 
+    /** Returns the replica group of a deployment's VM, also for an old entry. Internal: not part of the supported API. */
+    public String replicaGroupOrGuess() {
+        return replicaGroup != null ? replicaGroup : LegacyReplicaGroups.guess(spec.name());
+    }
+
+    /** Whether a deployment's VM is in one of these replica groups. Internal: not part of the supported API. */
+    public boolean belongsTo(Set<String> replicaGroups) {
+        // An old entry may also be a single VM, whose group has its whole name.
+        return replicaGroups.contains(replicaGroupOrGuess())
+                || (replicaGroup == null && replicaGroups.contains(spec.name()));
+    }
+
+    /** Returns the spread group; empty if the VM has none. */
     public String group() {
         return spec.spread() == null ? "" : spec.spread();
     }
@@ -380,7 +399,8 @@ public record VmEntry(
                 .snapshots(snapshots)
                 .rules(rules)
                 .revision(revision)
-                .drift(drift);
+                .drift(drift)
+                .replicaGroup(replicaGroup);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -398,6 +418,7 @@ public record VmEntry(
         private Rules rules;
         private VmRevision revision;
         private List<String> drift;
+        private String replicaGroup;
 
         private Builder() {}
 
@@ -466,6 +487,11 @@ public record VmEntry(
             return this;
         }
 
+        public Builder replicaGroup(String value) {
+            replicaGroup = value;
+            return this;
+        }
+
         public VmEntry build() {
             return new VmEntry(
                     spec,
@@ -480,7 +506,8 @@ public record VmEntry(
                     snapshots,
                     rules,
                     revision,
-                    drift);
+                    drift,
+                    replicaGroup);
         }
     }
 }

@@ -4,13 +4,14 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.network.ClusterInterface;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import java.util.stream.IntStream;
 
 /**
  * A parsed deployment file: a name and one {@link VmSpec} for each replica.
@@ -119,9 +120,9 @@ public record DeploymentSpec(
         }
         for (String entry : unused.keySet()) {
             List<String> counted = vms.stream()
-                    .map(VmSpec::name)
-                    .filter(vm -> vm.endsWith("-1"))
-                    .map(vm -> vm.substring(file.prefix.length()).replaceFirst("-1$", ""))
+                    .filter(vm -> !vm.name().equals(vm.replicaGroup()))
+                    .map(vm -> vm.replicaGroup().substring(file.prefix.length()))
+                    .distinct()
                     .filter(other -> !other.equals(entry))
                     .toList();
             fields.error(
@@ -146,10 +147,12 @@ public record DeploymentSpec(
     private static void requireSurgeNames(FieldReader file, List<VmSpec> vms, int surge, Set<String> taken) {
         vms.stream()
                 .filter(vm -> vm.rules().has(Startup.Role.REPLICA))
-                .flatMap(vm -> {
-                    int number = Integer.parseInt(vm.name().substring(vm.name().lastIndexOf('-') + 1));
-                    return number > surge ? Stream.empty() : Stream.of(Startup.surgeName(vm.name(), number));
-                })
+                .collect(Collectors.groupingBy(VmSpec::replicaGroup, LinkedHashMap::new, Collectors.toList()))
+                .entrySet()
+                .stream()
+                .flatMap(group -> IntStream.rangeClosed(
+                                1, Math.min(surge, group.getValue().size()))
+                        .mapToObj(number -> Startup.surgeName(group.getKey(), number)))
                 .filter(name -> name.length() > VmFields.MAX_NAME_LENGTH || taken.contains(name))
                 .findFirst()
                 .ifPresent(name -> file.error(

@@ -78,7 +78,7 @@ public record Startup(String entry, Role role, Map<String, Condition> dependsOn)
     }
 
     /** Returns the name of a group's extra replica. */
-    public static String surgeName(String replica, int number) {
-        return replica.replaceFirst("[0-9]+$", "") + "s" + number;
+    public static String surgeName(String replicaGroup, int number) {
+        return replicaGroup + "-s" + number;
     }
 }

@@ -128,6 +128,7 @@ final class VmFields {
         }
         VmSpec spec = VmSpec.builder()
                 .name(file.prefix + name)
+                .replicaGroup(file.prefix + name)
                 .base(base)
                 .memoryMib(memoryMib)
                 .cpus(cpus)

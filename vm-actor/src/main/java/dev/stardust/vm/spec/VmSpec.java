@@ -23,6 +23,7 @@ import java.util.Map;
  * @param workload the guest's command; unset parts come from the image
  * @param snapshots the snapshot schedule, or null; excluded from the digest that detects a changed VM
  * @param rules the restart policy and placement constraints; also excluded from the digest
+ * @param replicaGroup the name of the VM's entry in the file, with the deployment's prefix; also excluded from the digest
  */
 public record VmSpec(
         String name,
@@ -39,7 +40,8 @@ public record VmSpec(
         Hypervisor hypervisor,
         Workload workload,
         @JsonIgnore SnapshotPolicy snapshots,
-        @JsonIgnore Rules rules) {
+        @JsonIgnore Rules rules,
+        @JsonIgnore String replicaGroup) {
     public VmSpec {
         disks = List.copyOf(disks);
         networks = List.copyOf(networks);
@@ -61,6 +63,42 @@ public record VmSpec(
     /** Returns a copy with another workload. Internal: not part of the supported API. */
     public VmSpec with(Workload other) {
         return toBuilder().workload(other).build();
+    }
+
+    /** Creates a spec as Stardust 0.3 did, whose replica group follows from its name. */
+    public VmSpec(
+            String name,
+            String base,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            List<Disk> disks,
+            List<Network> networks,
+            Extras extras,
+            boolean strict,
+            Map<String, String> labels,
+            String spread,
+            Hypervisor hypervisor,
+            Workload workload,
+            SnapshotPolicy snapshots,
+            Rules rules) {
+        this(
+                name,
+                base,
+                memoryMib,
+                cpus,
+                boot,
+                disks,
+                networks,
+                extras,
+                strict,
+                labels,
+                spread,
+                hypervisor,
+                workload,
+                snapshots,
+                rules,
+                LegacyReplicaGroups.guess(name));
     }
 
     /** Creates a spec without a restart policy or placement constraints. */
@@ -190,7 +228,8 @@ public record VmSpec(
                 .hypervisor(hypervisor)
                 .workload(workload)
                 .snapshots(snapshots)
-                .rules(rules);
+                .rules(rules)
+                .replicaGroup(replicaGroup);
     }
 
     /** Creates and copies this record. */
@@ -210,6 +249,7 @@ public record VmSpec(
         private Workload workload = Workload.OF_IMAGE;
         private SnapshotPolicy snapshots;
         private Rules rules = Rules.NONE;
+        private String replicaGroup;
 
         private Builder() {}
 
@@ -288,6 +328,11 @@ public record VmSpec(
             return this;
         }
 
+        Builder replicaGroup(String value) {
+            replicaGroup = value;
+            return this;
+        }
+
         VmSpec build() {
             return new VmSpec(
                     name,
@@ -304,7 +349,8 @@ public record VmSpec(
                     hypervisor,
                     workload,
                     snapshots,
-                    rules);
+                    rules,
+                    replicaGroup);
         }
     }
 }
