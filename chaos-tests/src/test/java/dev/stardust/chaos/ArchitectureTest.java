@@ -230,6 +230,7 @@ class ArchitectureTest {
                                     "dev.stardust.cluster.protocol..",
                                     "dev.stardust.cluster.background..",
                                     "dev.stardust.cluster.retry..",
+                                    "dev.stardust.cluster.file..",
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.
@@ -343,6 +344,14 @@ class ArchitectureTest {
             case "dedicatedLane" -> owner.isEquivalentTo(Background.class);
             default -> owner.isEquivalentTo(Executors.class);
         };
+    }
+
+    @Test
+    void onlyAtomicWriteReplacesFiles() {
+        assertEquals(
+                FileRenames.allowed(),
+                FileRenames.in(product()),
+                "write files with AtomicWrite; FileRenames lists the other reasons for a rename");
     }
 
     /** Plain JUnit, since ArchUnit's own engine runs nothing when Maven is asked for single test classes. */

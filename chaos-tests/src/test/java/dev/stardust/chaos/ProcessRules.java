@@ -23,9 +23,9 @@ final class ProcessRules {
     private static final Pattern NODE_MODULES = Pattern.compile("dev\\.stardust\\.(scheduler|ops)\\..*");
     private static final String WORKER_MAIN = "dev.stardust.ops.node.WorkerMain";
 
-    /** Actors and the cluster state. DurableFiles only writes files, and keeps its released name. */
-    private static final Pattern CLUSTER = Pattern.compile("org\\.apache\\.(pekko|ratis)\\..*"
-            + "|dev\\.stardust\\.(vm\\.catalog\\..*|cluster\\.registry\\.(?!DurableFiles$).*)");
+    /** Actors and the cluster state. */
+    private static final Pattern CLUSTER = Pattern.compile(
+            "org\\.apache\\.(pekko|ratis)\\..*" + "|dev\\.stardust\\.(vm\\.catalog\\..*|cluster\\.registry\\..*)");
 
     /** The uses of worker code from outside a worker. */
     private static final Set<String> ALLOWED = Set.of(

@@ -1,13 +1,11 @@
 package dev.stardust.chunk.distribution;
 
-import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -42,20 +40,14 @@ record DirectorySite(Path directory) implements Site {
         return Files.isRegularFile(file) && Files.size(file) == sizeBytes;
     }
 
-    /** Does not use {@code AtomicFile}: the umask must decide who can read, and several pushes may run at once. */
+    /** The umask decides who can read, and several pushes may run at once. */
     @Override
     public void write(String path, byte[] bytes) throws IOException {
         Path file = directory.resolve(path);
         Path temporary = file.resolveSibling("." + UUID.randomUUID() + ".tmp");
         try {
             Files.createDirectories(file.getParent());
-            try {
-                Files.write(temporary, bytes, StandardOpenOption.CREATE_NEW, StandardOpenOption.DSYNC);
-                Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
-            } finally {
-                Files.deleteIfExists(temporary);
-            }
-            NativeFile.syncDirectory(file.getParent());
+            AtomicWrite.to(file).via(temporary).durable().write(bytes);
         } catch (IOException e) {
             throw new DistributionException(
                     "cannot write to " + directory + " (" + e.getMessage()

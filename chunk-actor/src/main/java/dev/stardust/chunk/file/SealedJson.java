@@ -6,15 +6,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.FileKey;
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -96,23 +93,13 @@ public final class SealedJson {
     private static void writeBody(Path file, String kind, int version, byte[] body) throws IOException {
         String head =
                 kind + " " + version + " crc32c=" + checksum(kind, version, body) + " bytes=" + body.length + "\n";
-        Path beside = file.resolveSibling(file.getFileName() + ".new");
         try {
-            writeTemporary(beside, head, body);
+            AtomicWrite.to(file).viaSuffix(".new").durable().stream(out -> {
+                out.write(head.getBytes(StandardCharsets.US_ASCII));
+                out.write(body);
+            });
         } catch (IOException e) {
-            Files.deleteIfExists(beside);
             throw new IOException("cannot write " + file + ": " + e.getMessage(), e);
-        }
-        Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        DurableFiles.syncFolder(file.toAbsolutePath().getParent());
-    }
-
-    private static void writeTemporary(Path beside, String head, byte[] body) throws IOException {
-        try (FileChannel out = FileChannel.open(
-                beside, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
-            writeAll(out, ByteBuffer.wrap(head.getBytes(StandardCharsets.US_ASCII)));
-            writeAll(out, ByteBuffer.wrap(body));
-            out.force(true);
         }
     }
 
@@ -156,11 +143,5 @@ public final class SealedJson {
         crc.update((kind + " " + version).getBytes(StandardCharsets.US_ASCII));
         crc.update(body);
         return HexFormat.of().toHexDigits((int) crc.getValue());
-    }
-
-    private static void writeAll(FileChannel out, ByteBuffer bytes) throws IOException {
-        while (bytes.hasRemaining()) {
-            out.write(bytes);
-        }
     }
 }

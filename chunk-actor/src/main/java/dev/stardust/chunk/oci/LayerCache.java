@@ -3,12 +3,12 @@ package dev.stardust.chunk.oci;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.protocol.ClusterException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -106,7 +106,7 @@ public final class LayerCache {
             throw new BadArchiveException(
                     "the registry sent corrupt data for the layer " + blob.digest() + ": its SHA-256 is wrong");
         }
-        Files.move(part, whole, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        AtomicWrite.to(whole).publish(part);
     }
 
     private static void download(Blob blob, List<RegistryClient> registries, Path part, LongConsumer added)

@@ -2,6 +2,7 @@ package dev.stardust.chunk.offline;
 
 import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
@@ -19,16 +20,14 @@ public final class NewFile {
         if (Files.exists(target)) {
             throw new FileAlreadyExistsException(target.toString(), null, "the file already exists: remove it first");
         }
-        Path partial = target.resolveSibling(target.getFileName() + ".partial");
-        Files.deleteIfExists(partial);
-        partial.toFile().deleteOnExit(); // A signal skips the finally block.
-        try {
-            try (NativeFile file = NativeFile.create(partial)) {
-                filler.fill(file);
-            }
-            Files.move(partial, target);
-        } finally {
-            Files.deleteIfExists(partial);
-        }
+        AtomicWrite.to(target)
+                .viaSuffix(".partial")
+                .withoutReplacing()
+                .cleanUpOnExit()
+                .create(partial -> {
+                    try (NativeFile file = NativeFile.create(partial)) {
+                        filler.fill(file);
+                    }
+                });
     }
 }

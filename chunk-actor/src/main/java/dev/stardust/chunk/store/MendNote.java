@@ -1,13 +1,13 @@
 package dev.stardust.chunk.store;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -41,10 +41,8 @@ public record MendNote(int segment, int offset, long serial) {
     public void write(Path segments, ChunkId id) throws IOException {
         Path file = Files.createDirectories(segments.resolve(FOLDER)).resolve(id.hex());
         ByteBuffer bytes = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        Path next = Files.write(
-                Path.of(file + ".tmp"),
-                bytes.putInt(segment).putInt(offset).putLong(serial).array());
-        Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(file)
+                .write(bytes.putInt(segment).putInt(offset).putLong(serial).array());
     }
 
     static Optional<MendNote> read(Path segments, ChunkId id) {

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.store;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import java.io.EOFException;
@@ -73,7 +73,7 @@ public class NativeFile implements AutoCloseable {
         if (HostSystem.IS_LINUX) {
             LinuxFile.syncFolder(folder);
         } else {
-            DurableFiles.syncFolder(folder);
+            AtomicWrite.syncDirectory(folder);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.store;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -84,7 +85,7 @@ public enum SegmentDirectory {
                     + Files.readSymbolicLink(current) + ". Move that directory to " + target + " first");
         }
         DurableFolder.create(store);
-        AtomicFile.link(current, target);
+        AtomicWrite.to(current).durable().link(target);
     }
 
     private void create(Path target) throws IOException {

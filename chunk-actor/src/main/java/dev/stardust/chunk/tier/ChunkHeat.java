@@ -1,14 +1,15 @@
 package dev.stardust.chunk.tier;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Map;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
@@ -73,19 +74,20 @@ final class ChunkHeat {
 
     /** Writes the magic, the count, the pairs and a CRC32C, big-endian. The file is only a hint, and is not synced. */
     synchronized void save(Path file) throws IOException {
-        Path next = Path.of(file + ".tmp");
+        AtomicWrite.to(file).stream(this::writeTo);
+    }
+
+    private synchronized void writeTo(OutputStream file) throws IOException {
         CRC32C crc = new CRC32C();
-        try (var out = new DataOutputStream(
-                new CheckedOutputStream(new BufferedOutputStream(Files.newOutputStream(next)), crc))) {
-            out.writeLong(MAGIC);
-            out.writeInt(uses.size());
-            for (Map.Entry<Long, Long> use : uses.entrySet()) {
-                out.writeLong(use.getKey());
-                out.writeLong(use.getValue());
-            }
-            out.writeInt((int) crc.getValue());
+        var out = new DataOutputStream(new CheckedOutputStream(new BufferedOutputStream(file), crc));
+        out.writeLong(MAGIC);
+        out.writeInt(uses.size());
+        for (Map.Entry<Long, Long> use : uses.entrySet()) {
+            out.writeLong(use.getKey());
+            out.writeLong(use.getValue());
         }
-        Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+        out.writeInt((int) crc.getValue());
+        out.flush();
     }
 
     synchronized void load(Path file) {

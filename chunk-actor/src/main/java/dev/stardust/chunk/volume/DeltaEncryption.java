@@ -4,11 +4,11 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
@@ -199,7 +199,7 @@ public final class DeltaEncryption implements AutoCloseable {
         if (!copy.tryLock() || !ownsCopy()) {
             throw new IOException("the encryption of " + path + " was cancelled");
         }
-        Files.move(copyOf(path), path, StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(path).publish(copyOf(path));
         committed = true;
         return copy;
     }

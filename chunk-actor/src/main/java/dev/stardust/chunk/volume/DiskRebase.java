@@ -7,12 +7,12 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /**
  * Rebases a disk that no VM is using onto another manifest, which may be larger, and keeps its content. All blocks that
@@ -83,7 +83,7 @@ public final class DiskRebase {
     }
 
     static void commit(DiskLayers disk) throws IOException {
-        Files.move(nextDelta(disk), with(disk.delta(), READY), StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(with(disk.delta(), READY)).publish(nextDelta(disk));
     }
 
     /** Completes a committed rebase. Any other rebase, also in another process, can no longer commit. */
@@ -118,11 +118,10 @@ public final class DiskRebase {
             }
         }
         if (Files.exists(with(extents, NEW))) {
-            Files.move(with(extents, NEW), extents, StandardCopyOption.ATOMIC_MOVE);
+            AtomicWrite.to(extents).publish(with(extents, NEW));
         }
         NativeFile.syncDirectory(delta.getParent());
-        Files.move(with(delta, READY), delta, StandardCopyOption.ATOMIC_MOVE);
-        NativeFile.syncDirectory(delta.getParent());
+        AtomicWrite.to(delta).durable().publish(with(delta, READY));
     }
 
     private static Path with(Path file, String suffix) {

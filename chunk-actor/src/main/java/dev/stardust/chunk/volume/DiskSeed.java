@@ -8,10 +8,10 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 
 /**
@@ -99,8 +99,7 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
             DeltaFormat.writeHeader(file, new DeltaFormat.Header(empty.sizeBytes(), empty.baseManifest(), key));
             file.sync();
         }
-        Files.move(earlier, disk.delta(disk.top()), StandardCopyOption.ATOMIC_MOVE);
-        NativeFile.syncDirectory(disk.delta().getParent());
+        AtomicWrite.to(disk.delta(disk.top())).durable().publish(earlier);
     }
 
     /** Writes to the disk what a manifest and the batches after it have in place of the disk's chunks. {@code step} runs for each block and batch. */

@@ -2,10 +2,10 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -93,9 +93,9 @@ public final class SharedMaps {
     /** Like {@link #link} for a map that has just been published, without a look at its chunks. */
     public void linkPublished(Path link, ChunkId root) throws IOException {
         // The link is relative, so that the data directory can be moved.
-        AtomicFile.link(
-                link,
-                link.getParent()
+        AtomicWrite.to(link)
+                .durable()
+                .link(link.getParent()
                         .toRealPath()
                         .relativize(file(store.folder(), root).toRealPath()));
     }

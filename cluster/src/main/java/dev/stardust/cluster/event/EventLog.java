@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -152,7 +152,7 @@ public final class EventLog implements AutoCloseable {
                 for (Happening each : all) {
                     text.append(JSON.writeValueAsString(each)).append('\n');
                 }
-                DurableFiles.replace(file, text.toString().getBytes(StandardCharsets.UTF_8));
+                AtomicWrite.to(file).durable().write(text.toString());
                 lines = all.size();
                 written = all.get(all.size() - 1).number();
             } else if (event.number() > written) {

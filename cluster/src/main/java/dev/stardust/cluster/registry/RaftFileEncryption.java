@@ -1,6 +1,6 @@
 package dev.stardust.cluster.registry;
 
-import java.io.FileOutputStream;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -65,7 +65,10 @@ final class RaftFileEncryption {
         if (entries.stream().noneMatch(RaftFileEncryption::isPlain)) {
             return;
         }
-        Files.deleteIfExists(temporary);
+        AtomicWrite.to(file).via(temporary).durable().create(log -> writeLog(log, entries, cipher));
+    }
+
+    private static void writeLog(Path temporary, List<LogEntryProto> entries, StateCipher cipher) throws IOException {
         try (SegmentedRaftLogOutputStream out = new SegmentedRaftLogOutputStream(
                 temporary.toFile(), false, Integer.MAX_VALUE, BUFFER_BYTES, ByteBuffer.allocateDirect(BUFFER_BYTES))) {
             for (LogEntryProto entry : entries) {
@@ -75,7 +78,6 @@ final class RaftFileEncryption {
         try (FileChannel written = FileChannel.open(temporary, StandardOpenOption.WRITE)) {
             written.force(true);
         }
-        DurableFiles.publish(temporary, file);
     }
 
     private static boolean isPlain(LogEntryProto entry) {
@@ -93,11 +95,8 @@ final class RaftFileEncryption {
 
     private static void encryptSnapshot(Path file, Path temporary, StateCipher cipher) throws IOException {
         if (!EncryptedSnapshot.is(file)) {
-            try (FileOutputStream out = new FileOutputStream(temporary.toFile())) {
-                Files.copy(file, EncryptedSnapshot.encrypting(out, cipher));
-                out.getFD().sync();
-            }
-            DurableFiles.publish(temporary, file);
+            AtomicWrite.to(file).via(temporary).durable().stream(
+                    out -> Files.copy(file, EncryptedSnapshot.encrypting(out, cipher)));
         }
         // Also for an encrypted file, because a crash may have come between the two renames.
         MD5Hash digest = MD5FileUtil.computeMd5ForFile(file.toFile());

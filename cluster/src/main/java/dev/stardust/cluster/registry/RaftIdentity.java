@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -120,7 +121,7 @@ final class RaftIdentity {
         out.writeLong(groupId.getLeastSignificantBits());
         BinaryFields.writeText(out, peerId);
         out.writeInt(crc(bytes.toByteArray(), bytes.size()));
-        DurableFiles.replace(dir.resolve(FILE_NAME), bytes.toByteArray());
+        AtomicWrite.to(dir.resolve(FILE_NAME)).durable().write(bytes.toByteArray());
     }
 
     private static int crc(byte[] bytes, int length) {

@@ -1,8 +1,8 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.io.StringReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -43,7 +43,7 @@ final class RaftMetaFiles {
                     Files.deleteIfExists(next);
                     // Check the size through the new link, because Ratis may replace the original at any time.
                     if (Files.size(Files.createLink(next, file)) > 0) {
-                        DurableFiles.publish(next, backupOf(file));
+                        AtomicWrite.to(backupOf(file)).durable().publish(next);
                     }
                 }
             } catch (IOException | UnsupportedOperationException e) {
@@ -55,13 +55,13 @@ final class RaftMetaFiles {
     /** Restores emptied files before the server starts. Membership changes after the backup are in the log. */
     void repair() throws IOException {
         if (isEmptied(members)) {
-            DurableFiles.replace(members, Files.readAllBytes(backupOf(members)));
+            AtomicWrite.to(members).durable().write(Files.readAllBytes(backupOf(members)));
         }
         if (isEmptied(vote)) {
             Properties before = new Properties();
             before.load(new StringReader(Files.readString(backupOf(vote))));
             long term = Long.parseLong(before.getProperty(TERM)) + TERMS_SKIPPED;
-            DurableFiles.replace(vote, (TERM + "=" + term + "\nvotedFor=\n").getBytes(StandardCharsets.UTF_8));
+            AtomicWrite.to(vote).durable().write(TERM + "=" + term + "\nvotedFor=\n");
             LOG.warn("{} was empty, probably because the disk was full: this peer continues in term {}", vote, term);
         }
     }

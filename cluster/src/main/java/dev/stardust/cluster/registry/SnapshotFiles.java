@@ -2,6 +2,7 @@ package dev.stardust.cluster.registry;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutionException;
@@ -79,9 +80,9 @@ final class SnapshotFiles {
         MD5Hash md5 = MD5FileUtil.computeMd5ForFile(temporary.toFile());
         // The order matters: Ratis may delete a digest without a snapshot at any time, and skips a snapshot without a
         // digest at startup. Both must be durable before the log is truncated.
-        DurableFiles.publish(temporary, file);
+        AtomicWrite.to(file).durable().publish(temporary);
         MD5FileUtil.saveMD5File(file.toFile(), md5);
-        DurableFiles.syncFolder(file.toAbsolutePath().getParent());
+        AtomicWrite.syncDirectory(file.toAbsolutePath().getParent());
         storage.updateLatestSnapshot(new SingleFileSnapshotInfo(new FileInfo(file, md5), upTo));
         return upTo.getIndex();
     }

@@ -1,12 +1,11 @@
 package dev.stardust.cluster.stream;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -32,8 +31,7 @@ final class SharedLimits {
     /** Creates the file, for the driver. */
     static SharedLimits create(Path folder) throws IOException {
         // A worker may reconnect at any time, and must not map a file that is still empty.
-        Path complete = Files.write(folder.resolve(FILE + ".new"), new byte[BYTES]);
-        Files.move(complete, folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(folder.resolve(FILE)).viaSuffix(".new").write(new byte[BYTES]);
         return open(folder);
     }
 

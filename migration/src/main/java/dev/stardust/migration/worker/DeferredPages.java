@@ -1,12 +1,11 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.vm.worker.CreateMachine;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -45,6 +44,6 @@ final class DeferredPages {
     /** Hands the list to the node, which then fetches the pages and lets the machine access all others. */
     void publish(Path directory) throws IOException {
         Path list = directory.resolve(CreateMachine.DEFERRED_PAGES);
-        Files.move(Files.write(Path.of(list + ".new"), bitmap), list, StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(list).viaSuffix(".new").write(bitmap);
     }
 }

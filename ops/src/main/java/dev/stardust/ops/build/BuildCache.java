@@ -2,10 +2,10 @@ package dev.stardust.ops.build;
 
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /**
  * Stardust's directory in the user's cache. It holds downloaded packages and built images, all of which can be
@@ -49,9 +49,9 @@ public final class BuildCache {
         }
         try (TemporaryDirectory temporary = TemporaryDirectory.in(file.getParent(), "build-")) {
             Path work = temporary.path();
-            Path unfinished = work.resolve("unfinished");
-            maker.make(unfinished, Files.createDirectory(work.resolve("work")));
-            Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
+            AtomicWrite.to(file)
+                    .via(work.resolve("unfinished"))
+                    .create(unfinished -> maker.make(unfinished, Files.createDirectory(work.resolve("work"))));
             return file;
         }
     }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.ops.resource.Guests;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -7,7 +8,6 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.UUID;
@@ -80,9 +80,7 @@ final class GuestFile {
         }
         Guests.Part known = fetched();
         long size = known.size();
-        Path beside = parent.resolve(file.getFileName() + "." + id + ".part");
-        beside.toFile().deleteOnExit();
-        try {
+        AtomicWrite.to(file).viaSuffix("." + id + ".part").cleanUpOnExit().create(beside -> {
             try (FileChannel out = FileChannel.open(beside, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
                     ByteProgress bar = ByteProgress.of(file.getFileName().toString())) {
                 parts(size, (offset, data) -> {
@@ -98,10 +96,7 @@ final class GuestFile {
                 out.force(true);
             }
             Files.setAttribute(beside, "unix:mode", known.mode() & PERMISSIONS);
-            Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        } finally {
-            Files.deleteIfExists(beside);
-        }
+        });
         step("leave", 0, null);
     }
 

@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /** Writes a command's output file so that a failure or an interrupt leaves no incomplete file. */
 final class OutputFile {
@@ -24,19 +24,13 @@ final class OutputFile {
             fill(target, content);
             return;
         }
-        Path partial = target.resolveSibling(target.getFileName() + ".partial");
-        partial.toFile().deleteOnExit();
-        try {
-            Files.deleteIfExists(partial);
+        AtomicWrite.to(target).viaSuffix(".partial").cleanUpOnExit().create(partial -> {
             Files.createFile(partial);
             if (exists && Files.getFileStore(target).supportsFileAttributeView("posix")) {
                 Files.setPosixFilePermissions(partial, Files.getPosixFilePermissions(target));
             }
             fill(partial, content);
-            Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
-        } finally {
-            Files.deleteIfExists(partial);
-        }
+        });
     }
 
     private static void fill(Path file, Content content) throws IOException {

@@ -1,8 +1,7 @@
 package dev.stardust.ops.launch;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -23,7 +22,7 @@ public final class NodeAddressFile {
 
     /** Writes the file even for the default address. */
     public static void replace(Path directory, String address) throws IOException {
-        DurableFiles.replace(directory.resolve(NAME), (address + "\n").getBytes(StandardCharsets.UTF_8));
+        AtomicWrite.to(directory.resolve(NAME)).durable().write(address + "\n");
     }
 
     /** Returns the HOST:PORT on which the node last listened, or {@link #DEFAULT} if that is unknown. */

@@ -1,14 +1,12 @@
 package dev.stardust.ops.launch;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.DurableFiles;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermission;
 import java.security.SecureRandom;
 import java.util.HexFormat;
@@ -71,18 +69,11 @@ public final class TokenFile {
     }
 
     private static void write(Path file, String text, boolean forClients) throws IOException {
-        Path beside = Files.createTempFile(
-                Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());
-        try {
-            beside.toFile().deleteOnExit(); // A signal skips the finally block.
-            Files.writeString(beside, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-            if (forClients) {
-                ServiceGroup.share(beside);
-            }
-            Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
-        } finally {
-            Files.deleteIfExists(beside);
-        }
-        DurableFiles.syncFolder(beside.getParent());
+        Files.createDirectories(file.toAbsolutePath().getParent());
+        AtomicWrite write = AtomicWrite.to(file)
+                .viaPrivateFile("token-", ".new")
+                .cleanUpOnExit()
+                .durable();
+        (forClients ? write.beforeRename(ServiceGroup::share) : write).write(text);
     }
 }

@@ -2,13 +2,13 @@ package dev.stardust.ops.member;
 
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.CopyPass;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.DurableFiles;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
@@ -248,7 +248,7 @@ public record Departures(Member member) {
                             + self + "' on another host");
         }
         try {
-            DurableFiles.replace(data.resolve(LEFT), new byte[0]);
+            AtomicWrite.to(data.resolve(LEFT)).durable().write(new byte[0]);
         } finally {
             member.left().complete(null);
         }

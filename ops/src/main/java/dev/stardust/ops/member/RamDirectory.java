@@ -1,11 +1,10 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -41,7 +40,7 @@ final class RamDirectory implements AutoCloseable {
             Files.deleteIfExists(DataLayout.ram(data));
             Files.createSymbolicLink(DataLayout.ram(data), directory);
             Files.writeString(directory.resolve(NAMESPACE), mountNamespace());
-            DurableFiles.replace(directory.resolve(OWNER), data.toString().getBytes(StandardCharsets.UTF_8));
+            AtomicWrite.to(directory.resolve(OWNER)).durable().write(data.toString());
         }
     }
 

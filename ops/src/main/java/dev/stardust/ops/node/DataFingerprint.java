@@ -1,6 +1,6 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -58,7 +58,7 @@ record DataFingerprint(Path data, Path file, Path root) {
     private void store(String value) {
         try {
             if (!read(file).equals(Optional.of(value))) {
-                DurableFiles.replace(file, (value + "\n").getBytes(StandardCharsets.UTF_8));
+                AtomicWrite.to(file).durable().write(value + "\n");
             }
         } catch (IOException e) {
             LOG.warn("cannot write {}: {}", file, e.toString());

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
@@ -106,10 +107,10 @@ final class NodeKeys {
                             .equals(current.strip())
                     && Trust.certificates(file).equals(List.of(authority.certificate()))) {
                 Path real = file.toRealPath();
-                Path next = real.resolveSibling(real.getFileName() + ".new");
-                Files.copy(real, next, StandardCopyOption.COPY_ATTRIBUTES, StandardCopyOption.REPLACE_EXISTING);
-                Files.writeString(next, current, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.SYNC);
-                Files.move(next, real, StandardCopyOption.ATOMIC_MOVE);
+                AtomicWrite.to(real).viaSuffix(".new").create(next -> {
+                    Files.copy(real, next, StandardCopyOption.COPY_ATTRIBUTES);
+                    Files.writeString(next, current, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.SYNC);
+                });
             }
         } catch (IOException | CertificateException e) {
             LOG.warn("cannot update {}, which strict TLS clients may reject: {}", file, e.toString());

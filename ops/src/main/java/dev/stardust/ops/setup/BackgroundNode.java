@@ -2,7 +2,7 @@ package dev.stardust.ops.setup;
 
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.NodeAddressFile;
@@ -220,8 +220,9 @@ public final class BackgroundNode {
             if (text.isEmpty() && !Files.isSymbolicLink(file)) {
                 Files.deleteIfExists(file);
             } else {
-                DurableFiles.replace(
-                        Files.exists(file) ? file.toRealPath() : file, text.getBytes(StandardCharsets.UTF_8));
+                AtomicWrite.to(Files.exists(file) ? file.toRealPath() : file)
+                        .durable()
+                        .write(text);
             }
         } catch (AccessDeniedException e) {
             throw new IOException("no permission to save the options in " + file + ": run the command with sudo", e);

@@ -5,6 +5,7 @@ import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
@@ -25,7 +26,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -312,7 +312,7 @@ public final class LeftMemories implements AutoCloseable {
         }
         // Ext4 flushes a file at once when it replaces another, which would delay other syncs.
         Files.deleteIfExists(kept);
-        Files.move(written, kept, StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(kept).publish(written);
         lent.remove(kept);
         evict();
         if (canMap(vm)) {

@@ -2,10 +2,10 @@ package dev.stardust.vm.agent;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -180,8 +180,7 @@ final class FileDownload implements AgentConnection.Stream {
         file.sync();
         closeFile();
         Files.setAttribute(partial, "unix:mode", mode);
-        Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        NativeFile.syncDirectory(target.getParent());
+        AtomicWrite.to(target).durable().publish(partial);
         connection.forget(stream());
         done.complete(size);
     }

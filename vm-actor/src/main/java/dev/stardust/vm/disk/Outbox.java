@@ -3,13 +3,13 @@ package dev.stardust.vm.disk;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.chunk.volume.WriteBatch;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -131,7 +131,7 @@ public final class Outbox implements AutoCloseable {
     private void handOver(Retry retry) throws IOException {
         awaitTaken(retry);
         file.truncate(bytes); // Drops a partial record left by a write that ran out of space.
-        Files.move(filling, given, StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(given).publish(filling);
         close();
         events.emit(EVENT, Map.of());
     }

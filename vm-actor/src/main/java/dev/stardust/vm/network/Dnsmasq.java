@@ -1,11 +1,10 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.Libc;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -115,10 +114,11 @@ public final class Dnsmasq {
             }
             // dnsmasq drops root before it reads these files, so they must be readable regardless of the umask.
             Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxr-xr-x"));
-            Path beside = folder.resolve("hosts.new");
-            Files.writeString(beside, text, StandardCharsets.US_ASCII);
-            Files.setPosixFilePermissions(beside, PosixFilePermissions.fromString("rw-r--r--"));
-            Files.move(beside, hostsFile(), StandardCopyOption.ATOMIC_MOVE);
+            AtomicWrite.to(hostsFile())
+                    .viaSuffix(".new")
+                    .beforeRename(
+                            file -> Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--")))
+                    .write(text);
         } catch (IOException e) {
             throw new NetworkException("cannot write the DHCP hosts file in " + folder + ": " + e.getMessage(), e);
         }

@@ -2,6 +2,7 @@ package dev.stardust.vm.overlay;
 
 import static dev.stardust.vm.network.Subnet.text;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.catalog.RouterEntry;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.NetworkNamespace;
@@ -11,7 +12,6 @@ import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -73,12 +73,11 @@ final class Tunnel {
         Path file = names.directory().resolve("wireguard.key");
         try {
             if (!Files.exists(file)) {
-                Path fresh = Files.createTempFile(
-                        Files.createDirectories(names.directory()),
-                        "key",
-                        null,
-                        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-                Files.move(Files.writeString(fresh, Links.HOST.run("wg", "genkey")), file);
+                Files.createDirectories(names.directory());
+                AtomicWrite.to(file)
+                        .viaPrivateFile("key", ".tmp")
+                        .withoutReplacing()
+                        .write(Links.HOST.run("wg", "genkey"));
             }
             return Files.readString(file).strip();
         } catch (IOException e) {

@@ -4,9 +4,9 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
@@ -60,7 +60,7 @@ public final class SaveDevice {
         if (device == null) {
             Files.deleteIfExists(link);
         } else {
-            AtomicFile.link(link, device);
+            AtomicWrite.to(link).durable().link(device);
         }
         return device;
     }
@@ -119,7 +119,7 @@ public final class SaveDevice {
             // A link into another missing directory leads to newer saves than the copy on this device.
             boolean lost = target == null || target.getParent().equals(targetOf(memories.resolve(LINK)));
             if (!saved.equals(target) && (Files.exists(link) ? Files.isSameFile(link, saved) : lost)) {
-                AtomicFile.link(link, saved);
+                AtomicWrite.to(link).durable().link(saved);
             }
         }
     }

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.worker.FileTree;
@@ -80,23 +81,13 @@ final class LinuxFiles {
         return Blake3.hash(Initramfs.agent()).hex().substring(0, AGENT_ID_DIGITS);
     }
 
-    private interface Maker {
-        void make(Path target) throws IOException;
-    }
-
-    private Path file(String name, boolean verified, Maker maker) throws IOException {
+    private Path file(String name, boolean verified, AtomicWrite.Step<Path> creator) throws IOException {
         Path file = folder.resolve(name);
         if (!Files.exists(file) || (verified && !attributes(file).equals(built.get(file)))) {
             Files.createDirectories(folder);
-            Path unfinished = folder.resolve("new-" + UUID.randomUUID());
-            try {
-                maker.make(unfinished);
-                Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
-                if (verified) {
-                    built.put(file, attributes(file));
-                }
-            } finally {
-                Files.deleteIfExists(unfinished);
+            AtomicWrite.to(file).via(folder.resolve("new-" + UUID.randomUUID())).create(creator);
+            if (verified) {
+                built.put(file, attributes(file));
             }
         }
         recent.remove(file);

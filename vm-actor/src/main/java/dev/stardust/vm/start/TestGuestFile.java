@@ -1,11 +1,11 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /**
  * Extracts the built-in test guest, a tiny kernel on the class path, to a file that a VM can boot.
@@ -31,8 +31,7 @@ public final class TestGuestFile {
             return file;
         }
         Files.createDirectories(folder);
-        Path beside = folder.resolve("test-guest.elf.new");
-        Files.write(beside, guest);
-        return Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        AtomicWrite.to(file).viaSuffix(".new").write(guest);
+        return file;
     }
 }

@@ -1,6 +1,6 @@
 package dev.stardust.cluster.security.keys;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.cluster.registry.StateCipher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -156,7 +156,9 @@ public final class HostKeys implements StateCipher {
     public void markEncrypted() throws IOException {
         install(key());
         file.protect();
-        DurableFiles.replace(mark, withChecksum(MARK_MAGIC + key().id()).getBytes(StandardCharsets.US_ASCII));
+        AtomicWrite.to(mark)
+                .durable()
+                .write(withChecksum(MARK_MAGIC + key().id()).getBytes(StandardCharsets.US_ASCII));
         encrypted = true;
     }
 

@@ -1,6 +1,6 @@
 package dev.stardust.cluster.security.keys;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -9,7 +9,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermission;
@@ -206,20 +205,22 @@ final class KeyFile {
 
     private void store(ClusterKey key, boolean keepsPrevious) throws IOException {
         Path directory = Files.createDirectories(path.getParent());
-        Path temporary = Files.createTempFile(directory, "key", ".tmp"); // Created with mode 0600.
-        try {
-            Files.write(temporary, content(key), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-            if (keepsPrevious) {
-                Path kept = path.resolveSibling(path.getFileName() + ".replaced-" + UUID.randomUUID());
-                LOG.warn("{}: renaming it to {}", problem(), kept.getFileName());
-                Files.move(path, kept);
-            }
-            Files.move(temporary, path, StandardCopyOption.ATOMIC_MOVE);
-        } finally {
-            Files.deleteIfExists(temporary);
-        }
-        DurableFiles.syncFolder(directory);
-        DurableFiles.syncFolder(directory.getParent());
+        AtomicWrite.to(path)
+                .viaPrivateFile("key", ".tmp")
+                .durable()
+                .beforeRename(temporary -> {
+                    if (keepsPrevious) {
+                        setAside();
+                    }
+                })
+                .write(content(key));
+        AtomicWrite.syncDirectory(directory.getParent());
+    }
+
+    private void setAside() throws IOException {
+        Path kept = path.resolveSibling(path.getFileName() + ".replaced-" + UUID.randomUUID());
+        LOG.warn("{}: renaming it to {}", problem(), kept.getFileName());
+        Files.move(path, kept);
     }
 
     /** Removes the access of other users, which a file from a backup may allow. */

@@ -1,6 +1,7 @@
 package dev.stardust.vm.container.host;
 
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.container.ContainerProfile;
@@ -12,7 +13,6 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
@@ -124,9 +124,10 @@ final class ContainerLauncher {
     }
 
     private void install(String name, byte[] program) throws IOException {
-        Path unfinished = Files.write(programs.resolve(name + ".new"), program);
-        Files.setPosixFilePermissions(unfinished, PosixFilePermissions.fromString("rwxr-xr-x"));
-        Files.move(unfinished, programs.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(programs.resolve(name))
+                .viaSuffix(".new")
+                .beforeRename(file -> Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x")))
+                .write(program);
     }
 
     /** Removes the cgroups that a killed shim has left, if any. */

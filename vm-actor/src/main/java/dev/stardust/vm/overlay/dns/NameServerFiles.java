@@ -1,10 +1,10 @@
 package dev.stardust.vm.overlay.dns;
 
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.catalog.Json;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Map;
 
 /** The files through which a node and its name server communicate. Each is replaced atomically, and none outlasts a reboot. */
@@ -51,7 +51,6 @@ public record NameServerFiles(Path directory) {
 
     /** Only root may read the file, because the zone lists the VMs of all networks. */
     void replace(Path file, String text) throws IOException {
-        Path fresh = Files.createTempFile(directory, "new", null);
-        Files.move(Files.writeString(fresh, text), file, StandardCopyOption.ATOMIC_MOVE);
+        AtomicWrite.to(file).viaPrivateFile("new", ".tmp").write(text);
     }
 }

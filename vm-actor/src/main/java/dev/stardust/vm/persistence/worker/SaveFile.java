@@ -1,6 +1,7 @@
 package dev.stardust.vm.persistence.worker;
 
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.vm.persistence.save.Commit;
 import dev.stardust.vm.persistence.save.SaveFormat;
@@ -9,7 +10,6 @@ import dev.stardust.vm.persistence.save.SavedPages;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /** A VM's save file, open for appending. A new file replaces the previous one at its first commit. Not thread-safe. */
 final class SaveFile implements AutoCloseable {
@@ -94,7 +94,7 @@ final class SaveFile implements AutoCloseable {
         writer.commit(commit, true);
         sync(file::sync);
         if (!installed) {
-            Files.move(file.path(), file.path().resolveSibling(SaveFormat.FILE), StandardCopyOption.ATOMIC_MOVE);
+            AtomicWrite.to(file.path().resolveSibling(SaveFormat.FILE)).publish(file.path());
             installed = true;
             sync(() -> NativeFile.syncDirectory(file.path().getParent()));
         }
