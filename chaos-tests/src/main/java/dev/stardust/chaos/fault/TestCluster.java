@@ -36,15 +36,20 @@ public final class TestCluster implements AutoCloseable {
      */
     public static TestCluster start(Path folder, int size, long seed) throws IOException {
         LocalCluster nodes = new LocalCluster(folder);
-        TestCluster cluster = new TestCluster(nodes);
         ShutdownHook.add("end-cluster", nodes::close);
+        return start(nodes, size, seed);
+    }
+
+    /** Like {@link #start(Path, int, long)}, on an empty cluster that the result then owns. */
+    public static TestCluster start(LocalCluster nodes, int size, long seed) throws IOException {
+        TestCluster cluster = new TestCluster(nodes);
         try {
             int portBase = LocalCluster.freePortBase(size);
             for (int n = 1; n <= size; n++) {
                 nodes.add(n, portBase);
             }
             nodes.form(START_TIMEOUT_MS);
-            Path image = folder.resolve("small.raw");
+            Path image = nodes.folder().resolve("small.raw");
             byte[] bytes = new byte[IMAGE_MIB << 20];
             new Random(seed).nextBytes(bytes);
             Files.write(image, bytes);

@@ -24,7 +24,7 @@ import java.util.function.UnaryOperator;
  * A cluster of real node processes on this machine, each with its own ports and data directory. Used by the demo and
  * the chaos tests.
  */
-public final class LocalCluster implements AutoCloseable {
+public class LocalCluster implements AutoCloseable {
 
     private final Path folder;
     private final Path tokenFile;
@@ -114,8 +114,16 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Starts a node's process. Its output goes to {@code node.log} in its data directory. */
     public Process start(Member member) throws IOException {
-        return new LocalNode(member.name(), member.address(), member.portBase(), member.data())
-                .start(tokenFile, options, member.wrap());
+        return node(member).start(tokenFile, options, member.wrap());
+    }
+
+    /** Returns a node's arguments, for a test that runs it without a process. Internal: not part of the supported API. */
+    protected List<String> arguments(Member member) {
+        return node(member).arguments(tokenFile, options);
+    }
+
+    private static LocalNode node(Member member) {
+        return new LocalNode(member.name(), member.address(), member.portBase(), member.data());
     }
 
     /** A client of a node's API. */

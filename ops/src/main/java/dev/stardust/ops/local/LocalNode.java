@@ -27,9 +27,8 @@ public record LocalNode(String name, String address, int portBase, Path data) {
     /** The main class of a worker process. */
     public static final String WORKER_MAIN = "dev.stardust.ops.node.WorkerMain";
 
-    /** Starts the node's process. Its output goes to {@code node.log} in the data directory. */
-    public Process start(Path tokenFile, List<String> options, UnaryOperator<List<String>> wrap) throws IOException {
-        Files.createDirectories(data);
+    /** Returns the arguments of the node's main class. */
+    public List<String> arguments(Path tokenFile, List<String> options) {
         List<String> arguments = new ArrayList<>(List.of(
                 "--data",
                 data.toString(),
@@ -43,7 +42,13 @@ public record LocalNode(String name, String address, int portBase, Path data) {
                 tokenFile.toString(),
                 "--insecure"));
         arguments.addAll(options);
-        ProcessBuilder node = NodeProcess.builder(arguments);
+        return arguments;
+    }
+
+    /** Starts the node's process. Its output goes to {@code node.log} in the data directory. */
+    public Process start(Path tokenFile, List<String> options, UnaryOperator<List<String>> wrap) throws IOException {
+        Files.createDirectories(data);
+        ProcessBuilder node = NodeProcess.builder(arguments(tokenFile, options));
         List<String> command = new ArrayList<>(wrap.apply(node.command()));
         // Give the node its own session, like a service. The kernel divides CPU time by session, and each worker has
         // one.

@@ -109,7 +109,7 @@ final class VmRuntime {
         Path data = settings.data();
         Catalog catalog = member.catalog();
         ExecutorService blocking = member.blocking();
-        WorkerSettings workerSettings = workerSettings(workerMain);
+        WorkerSettings workerSettings = workerSettings(launcher.classPath(), workerMain);
         workers = components.add(Components.await(
                 "reconnecting to running workers", Workers.open(workerSettings, storage.machineEvents(), launcher)));
         storage.machineEvents().checkDisksOf(workers);
@@ -244,7 +244,7 @@ final class VmRuntime {
         return hypervisors;
     }
 
-    private WorkerSettings workerSettings(Class<?> workerMain) {
+    private WorkerSettings workerSettings(String classPath, Class<?> workerMain) {
         if (!settings.confine()) {
             LOG.warn(
                     "--confine off: workers run without a sandbox, so a guest that escapes from its VM has all of this node's privileges");
@@ -259,7 +259,7 @@ final class VmRuntime {
                         DataLayout.workers(settings.data()),
                         hostId,
                         member.identity().cluster(),
-                        System.getProperty("java.class.path"),
+                        classPath,
                         workerMain.getName(),
                         Stream.concat(
                                         Installation.archiveOptions(Installation.Jvm.WORKER).stream(),

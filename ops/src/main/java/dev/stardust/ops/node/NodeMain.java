@@ -4,24 +4,13 @@ import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.ShutdownHook;
-import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.hypervisor.libc.SelfTest;
-import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.launch.Lifeline;
-import dev.stardust.ops.launch.NodeAddressFile;
-import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.member.Departures;
-import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.StartSpace;
-import dev.stardust.ops.metrics.NodeMetrics;
 import dev.stardust.ops.setup.NodeConfig;
-import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
-import java.nio.file.Files;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,39 +54,13 @@ public final class NodeMain {
     }
 
     private static void run(Settings settings) throws IOException, InterruptedException {
-        SelfTest.run();
-        DataLock lock = DataLock.take(settings.data());
-        Departures.requireNotLeft(settings.data());
-        StartSpace.require(settings.data());
-        Identity identity = Identity.loadAndUpgrade(settings.data(), settings.name());
-        Files.createDirectories(DataLayout.run(settings.data()));
-        String token = TokenFile.loadOrCreate(settings.tokenFile());
-        NodeService service = new NodeService(settings, identity, token, WorkerLauncher.processes());
-        NodeMetrics metrics = service.createMetrics();
-        Measurements.sendTo(metrics);
-        ApiServer api = new ApiServer(service.routes(), service.door(), metrics);
-        NodeConfig config = new NodeConfig(settings);
-        config.addressProblem().ifPresent(problem -> {
-            throw new ClusterException(ErrorCode.REFUSED, problem);
-        });
-        watchAddress(config);
-        api.start(settings.bind(), settings.portBase());
-        NodeAddressFile.write(settings.data(), settings.bind() + ":" + settings.portBase());
+        NodeServer node = new NodeServer(settings, WorkerLauncher.processes());
+        watchAddress(new NodeConfig(settings));
         ShutdownHook.add("node-end", () -> {
             shuttingDown = true;
-            LOG.info("node {} is stopping; its VMs keep running", identity.hostId());
-            api.close();
-            service.close();
-            try {
-                lock.close();
-            } catch (IOException e) {
-                LOG.warn("cannot release the lock on the data directory", e);
-            }
+            node.close();
         });
-        LOG.info("node {} listens on {}:{}", identity.hostId(), settings.bind(), settings.portBase());
-        service.startIfMember();
-        service.awaitLeft();
-        LOG.info("node {} has left its cluster", identity.hostId());
+        node.serve();
         Thread.sleep(LAST_RESPONSE_MS);
         System.exit(0);
     }

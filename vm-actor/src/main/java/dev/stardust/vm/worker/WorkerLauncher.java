@@ -5,6 +5,7 @@ import static dev.stardust.vm.process.ProcessKind.NODE;
 import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /** Starts workers for a node, as processes or, in tests, as threads. */
 @FunctionalInterface
@@ -14,6 +15,16 @@ public interface WorkerLauncher {
      * Starts a worker in a directory that does not exist yet. Returns before the worker listens on its socket there.
      */
     RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException;
+
+    /** Finds the worker that an earlier node started in a directory. Internal: not part of the supported API. */
+    default Optional<RunningWorker> find(Path folder) {
+        return WorkerProcess.find(folder).map(process -> new WorkerChild(process, null));
+    }
+
+    /** Returns the class path of new workers. Internal: not part of the supported API. */
+    default String classPath() {
+        return System.getProperty("java.class.path");
+    }
 
     /** Whether workers are separate processes, which can be killed without killing the node. */
     default boolean startsProcesses() {

@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.sandbox.Seccomp;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -107,7 +109,8 @@ public final class WorkerRuntime {
                 process.pid(),
                 process.startTicks(),
                 Protocol.VERSION);
-        try (WorkerServer server = new WorkerServer(workerDir, self, factory, extensions)) {
+        LongConsumer fence = Boolean.getBoolean(Protocol.FENCED) ? new DeadManTimer()::set : null;
+        try (WorkerServer server = new WorkerServer(workerDir, self, factory, extensions, fence)) {
             String confined = System.getProperty(Protocol.CONFINED);
             if (confined != null && HostSystem.IS_LINUX) {
                 // The socket is bound, and no guest has started yet.

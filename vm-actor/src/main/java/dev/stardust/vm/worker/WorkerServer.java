@@ -3,7 +3,6 @@ package dev.stardust.vm.worker;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Keyring;
-import dev.stardust.hypervisor.libc.DeadManTimer;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -15,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,15 +31,22 @@ final class WorkerServer implements AutoCloseable {
     private final String build = ProgramFiles.digest(System.getProperty("java.class.path"));
     private final ServerSocketChannel listener;
     private final MachineOps ops;
-    private final DeadManTimer timer = Boolean.getBoolean(Protocol.FENCED) ? new DeadManTimer() : null;
+    private final LongConsumer fence;
     private final Set<NodeConnection> connections = ConcurrentHashMap.newKeySet();
     private final CountDownLatch stopped = new CountDownLatch(1);
     private volatile Owner owner;
 
     private record Owner(String nodeId, String clusterUuid) {}
 
-    WorkerServer(Path workerDir, WorkerFile self, MachineFactory factory, Map<String, WorkerOp> extensions)
+    /** @param fence sets the time at which the worker is killed; null if the worker is not fenced */
+    WorkerServer(
+            Path workerDir,
+            WorkerFile self,
+            MachineFactory factory,
+            Map<String, WorkerOp> extensions,
+            LongConsumer fence)
             throws IOException {
+        this.fence = fence;
         this.self = self;
         data = workerDir.resolve("../..");
         this.ops = new MachineOps(new MachineTable(workerDir), factory, extensions, this::emit);
@@ -131,8 +138,8 @@ final class WorkerServer implements AutoCloseable {
                         new DataKey(WorkerCodec.fromTree(request.body(), Protocol.Key.class)
                                 .secret()));
                 reply(connection, request, WorkerCodec.emptyBody());
-            } else if (request.op().equals(Protocol.FENCE) && timer != null) {
-                timer.set(WorkerCodec.fromTree(request.body(), Protocol.Fence.class)
+            } else if (request.op().equals(Protocol.FENCE) && fence != null) {
+                fence.accept(WorkerCodec.fromTree(request.body(), Protocol.Fence.class)
                         .atNs());
                 reply(connection, request, WorkerCodec.emptyBody());
             } else {

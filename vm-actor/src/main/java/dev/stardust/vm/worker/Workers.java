@@ -341,7 +341,7 @@ public final class Workers implements AutoCloseable {
     }
 
     private CompletableFuture<Void> adopt(Path folder) {
-        Optional<ProcessId> process = WorkerProcess.find(folder);
+        Optional<RunningWorker> process = launcher.find(folder);
         WorkerProcess.movedFrom(folder).ifPresent(before -> {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
@@ -352,7 +352,7 @@ public final class Workers implements AutoCloseable {
             cleanUpDeadWorker(folder, "the worker process died", false);
             return CompletableFuture.completedFuture(null);
         }
-        WorkerSlot slot = add(folder, new WorkerChild(process.orElseThrow(), null));
+        WorkerSlot slot = add(folder, process.orElseThrow());
         slot.found = true;
         try {
             // Register the VMs before the worker responds, so that none is started twice if it never does.

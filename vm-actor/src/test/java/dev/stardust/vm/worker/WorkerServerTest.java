@@ -44,7 +44,7 @@ class WorkerServerTest {
     void start() throws IOException {
         WorkerFile self =
                 new WorkerFile("w-1", ProcessId.self().pid(), ProcessId.self().startTicks(), Protocol.VERSION);
-        server = new WorkerServer(folder, self, FakeMachine::create, FakeWorkerMain.EXTENSIONS);
+        server = new WorkerServer(folder, self, FakeMachine::create, FakeWorkerMain.EXTENSIONS, null);
         serving = new Thread(() -> {
             try {
                 server.serve();

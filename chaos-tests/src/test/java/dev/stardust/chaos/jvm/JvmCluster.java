@@ -1,0 +1,293 @@
+package dev.stardust.chaos.jvm;
+
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.linux.ContainerArchive;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.ShutdownHook;
+import dev.stardust.cluster.registry.Leadership;
+import dev.stardust.cluster.registry.LeaseKeeper;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.local.NetworkRemoval;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.node.JvmNode;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.vm.worker.FakeWorkers;
+import dev.stardust.vm.worker.RunningWorker;
+import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.vm.worker.WorkerSettings;
+import dev.stardust.vm.worker.WorkerUse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A cluster whose nodes run in the test's JVM, with the real scheduler, cluster state, services and HTTP API. It uses TLS and
+ * host keys, and its guests are fakes unless {@link #withRealGuests} is called. All nodes log to {@code nodes.log}.
+ */
+public final class JvmCluster extends LocalCluster {
+    /** The image of {@link #importLinux}. */
+    public static final String LINUX = "app";
+
+    private final Map<Member, JvmNode> nodes = new ConcurrentHashMap<>();
+    private final Map<Member, FakeWorkers> fakes = new ConcurrentHashMap<>();
+    private final Set<String> processes = new HashSet<>();
+    private final NodeLog log = new NodeLog(folder().resolve("nodes.log"));
+    private final ShutdownHook cleanup = ShutdownHook.add("end-cluster", super::close);
+    private boolean realGuests;
+
+    /** Creates an empty cluster. */
+    public JvmCluster(Path directory) throws IOException {
+        super(directory);
+    }
+
+    /** Creates an empty cluster whose nodes get these options. */
+    public JvmCluster(Path directory, List<String> options) throws IOException {
+        super(directory, options);
+    }
+
+    /** Forms a cluster of {@code node-1} to {@code node-SIZE}, with fake guests and the image {@link #LINUX}. */
+    public static JvmCluster start(Path directory, int size) throws Exception {
+        JvmCluster cluster = new JvmCluster(directory);
+        try {
+            int ports = freePortBase(size);
+            for (int n = 1; n <= size; n++) {
+                cluster.add(n, ports);
+            }
+            cluster.form(Operator.LIMIT_MS);
+            cluster.importLinux();
+            return cluster;
+        } catch (Exception | AssertionError e) {
+            cluster.close();
+            throw e;
+        }
+    }
+
+    /** Makes the nodes start confined worker processes with real guests. */
+    public JvmCluster withRealGuests() {
+        realGuests = true;
+        return this;
+    }
+
+    /** Runs these nodes as processes, which the test can kill. All guests are then real. */
+    public JvmCluster withProcesses(String... names) {
+        Collections.addAll(processes, names);
+        return withRealGuests();
+    }
+
+    @Override
+    public Process start(Member member) throws IOException {
+        if (processes.contains(member.name())) {
+            return super.start(member);
+        }
+        if (nodes.containsKey(member) && nodes.get(member).isAlive()) {
+            throw new IllegalStateException(
+                    member.name() + " still runs in this JVM. To kill its process, use withProcesses");
+        }
+        Files.createDirectories(member.data());
+        JvmNode node = new JvmNode(
+                Settings.parse(arguments(member).toArray(String[]::new), variables(member)),
+                realGuests ? new InstalledWorkers() : workers(member));
+        nodes.put(member, node);
+        return node;
+    }
+
+    /** Of a member's wrapper, only {@code env STARDUST_NAME=VALUE...} can apply to a node without a process. */
+    private Map<String, String> variables(Member member) {
+        Map<String, String> variables = new HashMap<>(System.getenv());
+        if (!realGuests) {
+            variables.putAll(Map.of(
+                    "STARDUST_HYPERVISOR",
+                    "qemu",
+                    "STARDUST_ACCEL",
+                    "tcg",
+                    "STARDUST_FAST_BOOT",
+                    "off",
+                    "STARDUST_LAZY_FROM_MIB",
+                    "off"));
+        }
+        for (String argument : member.wrap().apply(List.of())) {
+            String[] assignment = argument.split("=", 2);
+            if (argument.startsWith("STARDUST_")) {
+                variables.put(assignment[0], assignment[1]);
+            } else if (!argument.equals("env")) {
+                throw new IllegalArgumentException(
+                        member.name() + " needs a process for '" + argument + "': use withProcesses");
+            }
+        }
+        return variables;
+    }
+
+    private FakeWorkers workers(Member member) {
+        return fakes.computeIfAbsent(member, host -> new FakeWorkers());
+    }
+
+    @Override
+    public void form(int timeoutMs) throws IOException {
+        for (Member member : members()) {
+            start(member);
+        }
+        members().forEach(member -> awaitState(member, "standby", timeoutMs));
+        Member first = members().get(0);
+        client(first).post("/cluster/init?secure=true", Map.of());
+        awaitState(first, "member", timeoutMs);
+        client(first).post("/cluster/host-keys", Map.of());
+        if (processes.isEmpty()) {
+            // A busy machine must not expire a lease. The test does that, in loseHost.
+            commit(first, ClusterSetting.LEASE.set("120"));
+        }
+        for (Member member : members().subList(1, members().size())) {
+            String token = client(first)
+                    .post("/cluster/tokens", Map.of())
+                    .required("token")
+                    .asText();
+            client(member)
+                    .post("/cluster/join", Map.of("member", first.address() + ":" + first.portBase(), "token", token));
+            awaitState(member, "member", timeoutMs);
+        }
+        await(
+                "all hosts are alive",
+                timeoutMs,
+                () -> client(first).get("/cluster").path("alive").asInt()
+                        == members().size());
+    }
+
+    /** Imports the image {@link #LINUX}, whose main command sleeps, and a kernel that only fake guests can boot. */
+    public void importLinux() throws Exception {
+        Path kernel = Files.copy(TestGuestFile.extract(folder()), folder().resolve("vmlinux"));
+        Files.writeString(kernel, "Linux version 6.1.0-fake (test)", StandardOpenOption.APPEND);
+        operator().out("kernel import " + kernel);
+        operator()
+                .out("image import --name " + LINUX + " "
+                        + ContainerArchive.write(folder().resolve("app.tar"), "{\"Cmd\": [\"sleep\", \"9999\"]}"));
+    }
+
+    /** Returns an operator at the first node that runs in this JVM. */
+    public Operator operator() {
+        return new Operator(
+                this, members().stream().filter(nodes::containsKey).findFirst().orElseThrow());
+    }
+
+    /** Returns whether a node runs in this JVM. */
+    public boolean runs(String name) {
+        return nodes.containsKey(member(name));
+    }
+
+    /** Stops a node as its service does. Its VMs keep running. */
+    public void stopNode(String name) {
+        nodes.remove(member(name)).destroy();
+    }
+
+    /** Stops a node without notice to the cluster. Its VMs keep running, and its lease stays valid. */
+    public void crashNode(String name) {
+        nodes.remove(member(name)).destroyForcibly();
+    }
+
+    /** Starts a node again, and waits until it is a member. */
+    public void startNode(String name) throws IOException {
+        start(member(name));
+        awaitState(member(name), "member", Operator.LIMIT_MS);
+    }
+
+    /** Crashes a node and its workers, and expires its lease at once. A majority of the voters must remain. */
+    public void loseHost(String name) {
+        String id = idOf(name);
+        crashNode(name);
+        workers(member(name)).killAll();
+        killHost(member(name));
+        await(
+                "the lease of " + name + " has expired",
+                Operator.LIMIT_MS,
+                () -> commit(operator().at(), new Op.LeaseEnd(LeaseKeeper.leaseOf(id), "not renewed")));
+    }
+
+    /** Kills the worker of a VM, and thus also the other VMs in that worker. */
+    public void killWorker(String vm) throws IOException {
+        if (realGuests) {
+            ProcessHandle.of(Long.parseLong(operator().of(vm, "workerPid")))
+                    .orElseThrow()
+                    .destroyForcibly();
+        } else {
+            workers(member(operator().of(vm, "host"))).killWorkerOf(vm);
+        }
+    }
+
+    /** Makes a voter the leader. Any other current leader must run in this JVM. */
+    public void electLeader(String name) {
+        String id = idOf(name);
+        await(name + " is the leader", Operator.LIMIT_MS, () -> {
+            List<RaftRegistry> peers =
+                    nodes.values().stream().map(JvmNode::registry).toList();
+            peers.stream()
+                    .filter(peer -> peer.leaderTerm().isPresent())
+                    .forEach(leader -> Leadership.transfer(leader, id));
+            return peers.stream().allMatch(peer -> peer.leader().equals(Optional.of(id)));
+        });
+    }
+
+    /** Returns a node's Raft peer, with which a test can see every change of the cluster state. */
+    public RaftRegistry registry(String name) {
+        return nodes.get(member(name)).registry();
+    }
+
+    private String idOf(String name) {
+        return NetworkRemoval.hostId(member(name).data()).orElseThrow();
+    }
+
+    private boolean commit(Member at, Op op) {
+        return nodes.get(at)
+                .registry()
+                .commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(op)))
+                .toCompletableFuture()
+                .join()
+                .applied();
+    }
+
+    @Override
+    public void close() {
+        try (log) {
+            CompletableFuture.allOf(nodes.values().stream()
+                            .map(node -> CompletableFuture.runAsync(
+                                    node::destroyForcibly, Background.shared().executor("stop-node")))
+                            .toArray(CompletableFuture[]::new))
+                    .orTimeout(Operator.LIMIT_MS, TimeUnit.MILLISECONDS)
+                    .join();
+            fakes.values().forEach(FakeWorkers::killAll);
+        } finally {
+            nodes.clear();
+            fakes.clear();
+            super.close();
+            cleanup.remove();
+        }
+    }
+
+    /** Starts workers from the built jars, because the class archive does not match the test's class path. */
+    private static final class InstalledWorkers implements WorkerLauncher {
+        @Override
+        public RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
+            return WorkerLauncher.processes().start(settings, folder, use);
+        }
+
+        @Override
+        public String classPath() {
+            return Installation.classPath();
+        }
+    }
+}

@@ -1,0 +1,98 @@
+package dev.stardust.chaos.jvm;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import java.util.List;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Checks the rules of rolling updates through the CLI. Each guest appends its version to a file at each boot. */
+class JvmRolloutTest extends OnThreeHosts {
+    private static final String HEALTHY = "echo ok >/ready; sleep 9999";
+
+    /** The guest is healthy once the test has called {@link #release}. */
+    private static final String HELD = "sleep 9999";
+
+    private Cli.Answer deploy(String version, String update, int retries, String script) throws Exception {
+        return user.with(
+                "deploy",
+                "name: shop\nupdate: {healthyS: 0, " + update + "}\nvms: [{" + VM + "name: web, count: 3, "
+                        + on("node-1")
+                        + ", health: {command: [cat, /ready], intervalS: 1, timeoutS: 60, retries: " + retries
+                        + "}, command: [sh, -c, 'rm /ready; echo " + version + " >>/boots; sync; " + script + "']}]");
+    }
+
+    private void release(String vm) throws Exception {
+        awaitNewVersion(vm);
+        shell(vm, "echo ok >/ready");
+    }
+
+    private void awaitNewVersion(String vm) {
+        await(vm + " runs the new version", () -> assertDoesNotThrow(() -> user.type("exec " + vm + " cat /boots"))
+                .out()
+                .contains("b"));
+    }
+
+    private String boots(String vm) throws Exception {
+        return shell(vm, "cat /boots").replace("\n", "");
+    }
+
+    private void assertBoots(String... expected) throws Exception {
+        assertEquals(List.of(expected), List.of(boots("web-1"), boots("web-2"), boots("web-3")));
+    }
+
+    @BeforeEach
+    void deployFirstVersion() throws Exception {
+        deploy("a", "maxUnavailable: 3", 1000, HEALTHY).ok();
+    }
+
+    @Test
+    void anUnhealthyVersionReachesOnlyMaxUnavailableVmsAndIsRolledBack() throws Exception {
+        Cli.Answer answer = deploy("b", "maxUnavailable: 1", 1, HELD);
+
+        assertTrue(answer.code() == 6 && answer.err().contains("its health check is failing"), answer::toString);
+        await("web-1 is healthy again", () -> user.of("web-1", "health").equals("healthy"));
+        assertBoots("aba", "a", "a");
+    }
+
+    @Test
+    void aCrashHaltsAnUpdateWithoutRollback() throws Exception {
+        Cli.Answer answer = deploy("b", "rollback: false", 1000, "sleep 0.5; exit 3");
+
+        assertTrue(answer.code() == 6 && answer.err().contains("it exited"), answer::toString);
+        assertTrue(user.out("deployment ls").contains("halted"));
+        assertEquals("a a", boots("web-2") + " " + boots("web-3"));
+    }
+
+    @Test
+    void aCanaryHoldsTheUpdateUntilItIsPromoted() throws Exception {
+        deploy("b", "canary: 1, maxUnavailable: 2", 1000, HEALTHY).ok();
+        assertBoots("ab", "a", "a");
+
+        cluster.electLeader("node-3");
+        user.out("deployment promote shop");
+
+        assertBoots("ab", "ab", "ab");
+    }
+
+    @Test
+    void aNewLeaderContinuesTheUpdateAndRestartsNoVmTwice() throws Exception {
+        cluster.electLeader("node-2");
+        Future<Cli.Answer> update = inBackground(() -> deploy("b", "maxUnavailable: 1", 1000, HELD));
+        release("web-1");
+        awaitNewVersion("web-2");
+
+        cluster.electLeader("node-3");
+        user.await("/events?name=shop", "", "the leader is resuming the interrupted");
+        assertBoots("ab", "ab", "a");
+        release("web-2");
+        release("web-3");
+
+        update.get().ok();
+        assertBoots("ab", "ab", "ab");
+    }
+}
