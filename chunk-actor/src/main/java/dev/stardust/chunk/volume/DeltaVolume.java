@@ -40,6 +40,7 @@ public final class DeltaVolume implements Volume {
     /** The maximum size of a writable disk. */
     public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 16;
 
+    private static final long FREED_BYTES = 32 << 20;
     private static final RetryPolicy LOCK_WAIT = RetryPolicy.FAST.withinSeconds(2);
 
     private NativeFile file;
@@ -62,6 +63,9 @@ public final class DeltaVolume implements Volume {
 
     /** The host's free-space reserve; null if this volume may fill the host's disk. */
     private Headroom headroom;
+
+    /** The data from this offset on is unused, and may still take space. */
+    private long obsoleteFrom = Long.MAX_VALUE;
 
     private boolean unsynced;
     private boolean closed;
@@ -468,7 +472,10 @@ public final class DeltaVolume implements Volume {
         withoutReads(() -> base = other);
     }
 
-    /** Marks blocks as written and discards all data. Afterwards only {@link #present} is meaningful. */
+    /**
+     * Marks blocks as written and gives up all data. Afterwards only {@link #present} is meaningful. {@link #freeSome} or
+     * closing frees the space.
+     */
     synchronized void keepOnlyBlockMap(DirtyBlocks written) throws IOException {
         for (BlockRange range : written.ranges(0, written.size())) {
             map.add(range.from(), range.to());
@@ -476,7 +483,23 @@ public final class DeltaVolume implements Volume {
         file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
         // copies.
         map.commit();
-        zeroData(0, sizeBytes);
+        obsoleteFrom = 0;
+    }
+
+    /** Frees some of the space that {@link #keepOnlyBlockMap} gave up. Returns false if none was left. */
+    synchronized boolean freeSome() throws IOException {
+        if (closed || obsoleteFrom >= sizeBytes) {
+            return false;
+        }
+        long next = file.nextData(dataPosition + obsoleteFrom);
+        long from = Math.max(obsoleteFrom, (next - dataPosition) & -FREED_BYTES);
+        if (next >= file.size() || from >= sizeBytes) {
+            obsoleteFrom = sizeBytes;
+            return false;
+        }
+        zeroData(from, Math.min(FREED_BYTES, sizeBytes - from));
+        obsoleteFrom = from + FREED_BYTES;
+        return true;
     }
 
     /**
@@ -550,6 +573,9 @@ public final class DeltaVolume implements Volume {
         try {
             if (failure == null) {
                 flush();
+                if (obsoleteFrom < sizeBytes) {
+                    zeroData(obsoleteFrom, sizeBytes - obsoleteFrom);
+                }
             }
         } finally {
             withoutReads(() -> closed = true);

@@ -67,7 +67,7 @@ public final class MachineDisk implements Volume {
     }
 
     private static final int THAWED_BLOCKS = 4096;
-    private static final long THAW_REST_NS = 1_000_000;
+    private static final long REST_NS = 1_000_000;
 
     private final DiskLayers files;
     private final Ground grounds;
@@ -150,6 +150,7 @@ public final class MachineDisk implements Volume {
         first = delta(0, ground, null);
         if (use == Use.WRITE) {
             deleteLayersBelow(files.ground()); // Completes a rebase that a crash interrupted.
+            freeSpace();
         }
     }
 
@@ -256,7 +257,7 @@ public final class MachineDisk implements Volume {
     public void thaw(int layer) throws IOException {
         synchronized (maintenanceLock) {
             while (!closing && thawSome(layer)) {
-                LockSupport.parkNanos(THAW_REST_NS); // Lets the guest write between batches.
+                LockSupport.parkNanos(REST_NS); // Lets the guest write between batches.
             }
         }
     }
@@ -295,6 +296,22 @@ public final class MachineDisk implements Volume {
      * describe the same content.
      */
     public void rebase(int layer) throws IOException {
+        rebaseKeepingSpace(layer);
+        freeSpace();
+    }
+
+    /**
+     * Frees the space that a rebase has left, which can take a second for each GiB. All other operations can run meanwhile.
+     * Internal: not part of the supported API.
+     */
+    public void freeSpace() throws IOException {
+        while (firstLayer().freeSome()) {
+            LockSupport.parkNanos(REST_NS); // Lets other operations take the layer's lock.
+        }
+    }
+
+    /** Like {@link #rebase}, but leaves the slow part to {@link #freeSpace} or {@link #close}. Internal: not part of the supported API. */
+    public void rebaseKeepingSpace(int layer) throws IOException {
         synchronized (maintenanceLock) {
             OverlaidVolume chunks = new OverlaidVolume(grounds.open(ExtentMap.open(files.extents(layer))));
             Volume before = ground;

@@ -13,6 +13,7 @@ import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.MachineDisk.Use;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -202,6 +203,26 @@ class MachineDiskTest {
             assertThrows(IOException.class, () -> DiskRebase.onto(work.files(), smaller, work.store, work.store));
             work.disk = work.open(work.files(), Use.WRITE);
             assertArrayEquals(Arrays.copyOf(work.bytes, 2 * other.length), Disks.readAll(work.disk));
+        }
+    }
+
+    @Property
+    void theNextSnapshotDoesNotNeedTheSpaceOfTheLastToBeFree(@ForAll boolean byClosing) throws IOException {
+        try (Work work = new Work(1);
+                NativeFile first = NativeFile.openRead(work.files().delta(0))) {
+            long data = DeltaFormat.dataPosition(work.bytes.length);
+            Disks.write(work.disk, 0, work.bytes);
+            work.disk.rebaseKeepingSpace(work.seal());
+            work.disk.rebaseKeepingSpace(work.seal());
+            assertEquals(data, first.nextData(data));
+            if (byClosing) {
+                work.disk.close();
+            } else {
+                work.disk.freeSpace();
+            }
+            assertEquals(first.size(), first.nextData(data));
+            work.reopen();
+            work.check();
         }
     }
 

@@ -120,8 +120,9 @@ public final class Snapshotter {
                 .whenCompleteAsync(
                         (all, failure) -> {
                             delete(folder(vm, machine));
-                            export.thenAccept(Snapshotter::release);
                             run.finish();
+                            // Deleting the last link to a large layer is slow, and the next snapshot need not wait.
+                            export.thenAccept(Snapshotter::release);
                         },
                         blocking);
         return saved;

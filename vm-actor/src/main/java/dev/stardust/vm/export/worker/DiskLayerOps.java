@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.chunk.volume.DiskDeduplication;
 import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.DiskOps.Layer;
@@ -19,9 +20,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Implements the {@link DiskOps} operations inside a worker. */
 final class DiskLayerOps {
+    private static final Logger LOG = LoggerFactory.getLogger(DiskLayerOps.class);
     private static final long ENCRYPT_NS = 3_000_000_000L;
     private static final long ENCRYPT_REST_NS = 2_000_000;
 
@@ -49,9 +53,21 @@ final class DiskLayerOps {
                 DiskOps.GROW,
                 one((disk, none) -> disk.grow()),
                 DiskOps.REBASE,
-                one(MachineDisk::rebase),
+                one(DiskLayerOps::rebase),
                 DiskOps.THAW,
                 one(MachineDisk::thaw));
+    }
+
+    /** The VM's next snapshot waits for the reply, so the space is freed afterwards. */
+    private static void rebase(MachineDisk disk, int layer) throws IOException {
+        disk.rebaseKeepingSpace(layer);
+        Background.shared().run("free-layer", () -> {
+            try {
+                disk.freeSpace();
+            } catch (IOException e) {
+                LOG.warn("cannot free the space of a snapshot's layer until the VM stops: {}", e.getMessage());
+            }
+        });
     }
 
     @FunctionalInterface
