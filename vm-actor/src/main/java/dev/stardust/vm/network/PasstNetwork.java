@@ -8,6 +8,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Provides NAT without root privileges by running one passt(1) process per guest interface. passt translates the
@@ -17,6 +19,8 @@ import java.util.Optional;
  * <p>Guests cannot reach each other or the host's loopback services.
  */
 final class PasstNetwork {
+    private static final Logger LOG = LoggerFactory.getLogger(PasstNetwork.class);
+    private static final String PROFILE = "/etc/apparmor.d/usr.bin.passt";
     private static final Subnet SUBNET = Subnet.parse("10.213.0.0/20");
 
     /** Exists if the kernel has AppArmor enabled. */
@@ -50,23 +54,46 @@ final class PasstNetwork {
         Path folder = Path.of(nic.socket()).getParent();
         try {
             Files.createDirectories(folder, OwnerOnly.folder());
+            FlowLimit.write(folder);
         } catch (IOException e) {
             throw new NetworkException("cannot create " + folder + ": " + e.getMessage(), e);
         }
         try {
-            runner.run(command(nic, ProcessUser.id()), ""); // passt returns once it runs in the background.
+            runLimited(nic, folder, runner);
         } catch (NetworkException e) {
             throw Files.exists(APPARMOR) && e.getMessage().contains("Permission denied") ? refused(folder, e) : e;
         }
     }
 
+    private static void runLimited(GuestNic nic, Path folder, CommandRunner runner) {
+        long tableSize = FlowLimit.tableSize();
+        // LD_PRELOAD would split a path at a space.
+        List<String> command = new ArrayList<>(List.of(
+                "env",
+                "LD_LIBRARY_PATH=" + folder,
+                "LD_PRELOAD=" + FlowLimit.LIBRARY,
+                FlowLimit.TABLE_SIZE + "=" + tableSize,
+                FlowLimit.CONFIRM));
+        command.addAll(command(nic, ProcessUser.id()));
+        String output = runner.run(command, ""); // passt returns once it runs in the background.
+        if (tableSize > 0 && !output.contains(FlowLimit.CONFIRMATION)) {
+            Path library = folder.resolve(FlowLimit.LIBRARY);
+            LOG.warn(
+                    "passt cannot load {}, so VM {} can fill the host's connection-tracking table. Mount its file system without"
+                            + " noexec. With AppArmor, add the line 'owner {} mr,' to {} and reload that profile.",
+                    library,
+                    nic.vm(),
+                    library,
+                    PROFILE);
+        }
+    }
+
     /** Explains a failure caused by passt's AppArmor profile. */
     static NetworkException refused(Path folder, NetworkException e) {
-        String profile = "/etc/apparmor.d/usr.bin.passt";
         return new NetworkException(
                 e.getMessage()
                         + ". AppArmor lets passt write only below home directories and /tmp: add the line 'owner "
-                        + folder + "/** rw,' to its profile in " + profile + " and run 'apparmor_parser -r " + profile
+                        + folder + "/** rw,' to its profile in " + PROFILE + " and run 'apparmor_parser -r " + PROFILE
                         + "', or start the node with a data directory inside a home directory",
                 e);
     }

@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 @RunsIn(BOTH)
 public final class ProcessRunner implements CommandRunner {
     private static final long DEADLINE_SECONDS = 120;
+    private static final int NOT_FOUND = 127;
     private static final Map<String, String> PACKAGES = Map.of(
             "ip", "iproute2", "nft", "nftables", "dnsmasq", "dnsmasq-base", "sysctl", "procps", "passt", "passt");
 
@@ -24,11 +25,7 @@ public final class ProcessRunner implements CommandRunner {
         try {
             process = new ProcessBuilder(command).start();
         } catch (IOException e) {
-            String name = command.get(0);
-            throw new NetworkException(
-                    "cannot run " + name + ": install the package " + PACKAGES.getOrDefault(name, name)
-                            + ", and make sure that /usr/sbin is in PATH",
-                    e);
+            throw missing(command.get(0), e);
         }
         try {
             CompletableFuture<String> output = readAll(process.getInputStream());
@@ -36,6 +33,15 @@ public final class ProcessRunner implements CommandRunner {
             write(process, input);
             if (!process.waitFor(DEADLINE_SECONDS, TimeUnit.SECONDS)) {
                 throw new NetworkException(String.join(" ", command) + " timed out after " + DEADLINE_SECONDS + " s");
+            }
+            if (process.exitValue() == NOT_FOUND && command.get(0).equals("env")) {
+                throw missing(
+                        command.stream()
+                                .skip(1)
+                                .filter(word -> !word.contains("="))
+                                .findFirst()
+                                .orElseThrow(),
+                        null);
             }
             if (process.exitValue() != 0) {
                 throw new NetworkException(
@@ -48,6 +54,13 @@ public final class ProcessRunner implements CommandRunner {
         } finally {
             process.destroyForcibly();
         }
+    }
+
+    private static NetworkException missing(String program, IOException cause) {
+        return new NetworkException(
+                "cannot run " + program + ": install the package " + PACKAGES.getOrDefault(program, program)
+                        + ", and make sure that /usr/sbin is in PATH",
+                cause);
     }
 
     private static CompletableFuture<String> readAll(java.io.InputStream stream) {

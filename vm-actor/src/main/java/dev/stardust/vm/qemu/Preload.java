@@ -2,6 +2,7 @@ package dev.stardust.vm.qemu;
 
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.vm.network.FlowLimit;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -10,7 +11,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Sets up the LD_PRELOAD library (src/qemu/preload.c) that changes how QEMU maps guest RAM. */
+/** Sets up the LD_PRELOAD library (src/qemu/preload.c) that changes how QEMU maps guest RAM, and {@link FlowLimit}. */
 final class Preload {
     private static final String LIBRARY = "preload.so";
 
@@ -31,7 +32,7 @@ final class Preload {
     }
 
     /**
-     * Writes the library and returns QEMU's environment.
+     * Writes the libraries and returns QEMU's environment.
      *
      * @param folder the directory for the library
      * @param base the read-only file with a clone's initial RAM, or null
@@ -42,8 +43,11 @@ final class Preload {
         try (InputStream in = Preload.class.getResourceAsStream(LIBRARY)) {
             Files.copy(in, library, StandardCopyOption.REPLACE_EXISTING);
         }
+        FlowLimit.write(folder);
         // Use a relative path: QEMU runs in that directory, and LD_PRELOAD would split its path at a space or colon.
-        Map<String, String> environment = new HashMap<>(Map.of("LD_PRELOAD", "./" + LIBRARY));
+        Map<String, String> environment =
+                new HashMap<>(Map.of("LD_PRELOAD", "./" + LIBRARY + ":./" + FlowLimit.LIBRARY));
+        environment.put(FlowLimit.TABLE_SIZE, Long.toString(FlowLimit.tableSize()));
         if (base != null) {
             environment.put("STARDUST_BASE", base.toString());
         }

@@ -6,6 +6,7 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.hypervisor.sandbox.Confinement;
+import dev.stardust.vm.network.FlowLimit;
 import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
@@ -57,6 +58,7 @@ final class WorkerProcess {
             Programs.keepOnly(ENVIRONMENT, builder);
             // A malloc arena per thread would waste memory, and there is little contention.
             builder.environment().put("MALLOC_ARENA_MAX", "2");
+            builder.environment().put(FlowLimit.TABLE_SIZE, Long.toString(FlowLimit.tableSize()));
             return settings.confined() && HostSystem.IS_LINUX
                     ? Confinement.run(WorkerFiles.of(settings, folder, use), builder::start)
                     : builder.start();

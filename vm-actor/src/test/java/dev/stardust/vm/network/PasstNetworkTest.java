@@ -122,6 +122,46 @@ class PasstNetworkTest {
     }
 
     @Test
+    void guestGetsAQuarterOfTheConnectionTrackingTable() throws Exception {
+        host.runner()
+                .run(
+                        "nft",
+                        "add table ip t; add chain ip t c { type filter hook output priority 0; }; add rule ip t c ct state new");
+        GuestNic nic = attach();
+        String size = FlowLimit.TABLE_SIZE + "=";
+        PasstNetwork.start(nic, (command, input) -> {
+            String output = host.runner()
+                    .run(
+                            command.stream()
+                                    .map(word -> word.startsWith(size) ? size + 2048 : word)
+                                    .toList(),
+                            input);
+            assertTrue(output.contains(FlowLimit.CONFIRMATION), output);
+            return output;
+        });
+        try (Guest guest = new Guest(nic);
+                DatagramSocket server = outside.call(() -> new DatagramSocket(4000))) {
+            server.setSoTimeout(30_000);
+            for (int port = 4001; port < 5000; port++) {
+                for (int to : List.of(port, 4000)) {
+                    guest.send(InetAddress.getByName(GUEST), InetAddress.getByName(OUTSIDE), 5000, to, new byte[1]);
+                }
+                server.receive(new DatagramPacket(new byte[1], 1)); // The first flow continues at the limit.
+            }
+        }
+        long entries = host.run("conntrack -L -p udp").lines().count();
+        // A passt that opens a socket for each flow reaches the limit of descriptors first.
+        assertTrue(entries > 1 && entries <= 512, entries + " entries");
+    }
+
+    @Test
+    void missingProgramBehindEnvIsNamed() {
+        Exception e =
+                assertThrows(NetworkException.class, () -> new ProcessRunner().run("env", "PATH=" + folder, "passt"));
+        assertTrue(e.getMessage().startsWith("cannot run passt: install the package passt"), e.getMessage());
+    }
+
+    @Test
     void udpPortOfAnotherProgramIsRefusedAlthoughItCouldBeShared() throws Exception {
         NicSpec spec = new NicSpec(null, null, 1500, PortForward.parse(HOST_PORT + ":53/udp"));
         try (MulticastSocket sharing = host.call(() -> new MulticastSocket(HOST_PORT))) {

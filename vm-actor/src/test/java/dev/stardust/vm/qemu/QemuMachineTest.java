@@ -322,6 +322,7 @@ class QemuMachineTest {
                 .withConsole(folder.resolve("console.sock")));
         String maps = Files.readString(Path.of("/proc/" + machine.processId() + "/maps"));
         assertTrue(maps.contains("my data:1/preload.so"), maps);
+        assertTrue(maps.contains("my data:1/flows.so"), maps);
     }
 
     @Test
@@ -487,7 +488,7 @@ class QemuMachineTest {
         assertFalse(ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false));
         try (var left = Files.list(dir.resolve("destroyed"))) {
             assertEquals(
-                    List.of("preload.so", "serial.log", "serial.log.times"),
+                    List.of("flows.so", "preload.so", "serial.log", "serial.log.times"),
                     left.map(p -> p.getFileName().toString()).sorted().toList());
         }
     }

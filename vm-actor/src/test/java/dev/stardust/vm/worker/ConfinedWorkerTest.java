@@ -299,7 +299,7 @@ class ConfinedWorkerTest {
                 .map(entry -> entry.substring(0, entry.indexOf('=')))
                 .collect(Collectors.toSet());
         names.removeAll(Set.of("PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH", "JAVA_TOOL_OPTIONS"));
-        assertEquals(Set.of("MALLOC_ARENA_MAX"), names);
+        assertEquals(Set.of("MALLOC_ARENA_MAX", "STARDUST_CONNTRACK_MAX"), names);
     }
 
     @Test
