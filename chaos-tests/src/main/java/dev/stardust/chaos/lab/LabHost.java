@@ -70,11 +70,14 @@ public final class LabHost implements AutoCloseable {
     private final Path shared;
     private final Process qemu;
     private final BlockingQueue<String> replies = new LinkedBlockingQueue<>();
+    private final LabWatchdog watchdog;
+    private volatile boolean hung;
     private int jobs;
 
     private LabHost(Path shared, Process qemu) {
         this.shared = shared;
         this.qemu = qemu;
+        watchdog = new LabWatchdog(() -> qemu.info().totalCpuDuration().orElse(Duration.ZERO));
     }
 
     /**
@@ -115,6 +118,7 @@ public final class LabHost implements AutoCloseable {
         try {
             Background.shared().run("lab-replies", lab::readReplies);
             lab.awaitReply("boot", BOOT_LIMIT);
+            lab.watch();
             // A relay, unlike a NAT rule, makes the client a local one. Nodes take host paths only from local clients.
             for (int port : ports) {
                 lab.shell("/lab/busybox nc -ll -p %d -e /lab/busybox nc 127.0.0.1 %d >/dev/null 2>&1 &"
@@ -202,9 +206,30 @@ public final class LabHost implements AutoCloseable {
         }
     }
 
+    private void watch() {
+        if (qemu.isAlive()) {
+            if (watchdog.checkHung()) {
+                hung = true;
+                close();
+            } else {
+                Background.shared().after("lab-watchdog", LabWatchdog.PERIOD.toMillis(), this::watch);
+            }
+        }
+    }
+
+    /** Whether the lab was killed because its clock had stopped. All its commands fail then. */
+    public boolean hasHung() {
+        return hung;
+    }
+
     private void readReplies() {
         try (BufferedReader lines = qemu.inputReader(StandardCharsets.ISO_8859_1)) {
-            lines.lines().forEach(replies::add);
+            lines.lines().forEach(line -> {
+                watchdog.heartbeat();
+                if (!line.equals("heartbeat")) {
+                    replies.add(line);
+                }
+            });
         } catch (IOException | UncheckedIOException e) {
             // The stream is closed when QEMU is killed, which the next line reports.
         }

@@ -82,7 +82,6 @@ final class KvmCommand implements Callable<Integer>, Need.Declared {
         return failedTries.getOrDefault(step, 0) >= TRIES;
     }
 
-    /** A guest that receives an interrupt twice nearly stops the lab's clock, so that nothing in the lab responds. */
     private static boolean isStall(Throwable failure) {
         return failure instanceof InterruptedIOException
                 || (failure instanceof ToolException e && e.exitCode() == ToolException.TIMEOUT);
@@ -124,9 +123,11 @@ final class KvmCommand implements Callable<Integer>, Need.Declared {
             cluster.removeVms();
             passed = true;
         } catch (ToolException | IOException | AssertionError e) {
-            System.out.println("    " + e.getMessage());
-            failedTries.merge(step.name(), isStall(e) ? 1 : TRIES, Integer::sum);
-            problems.add(step.name() + " failed in lab " + lab + ": " + e.getMessage());
+            boolean hung = cluster.lab() != null && cluster.lab().hasHung();
+            String reason = (hung ? "the lab hung and was killed: " : "") + e.getMessage();
+            System.out.println("    " + reason);
+            failedTries.merge(step.name(), hung || isStall(e) ? 1 : TRIES, Integer::sum);
+            problems.add(step.name() + " failed in lab " + lab + ": " + reason);
             Files.writeString(logs.resolve(lab + "-" + step.name() + ".log"), cluster.logs());
         }
         String result = passed ? "passed" : "FAILED";

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The steps of {@code soak kvm}. To add one, write a method and list it in {@link #ALL}. A step starts with no VMs, may
@@ -44,6 +45,7 @@ final class KvmSteps {
 
     private static final String READ_MARK = "cat /dev/mark";
     private static final long MAX_CLOCK_ERROR_S = 2;
+    private static final long AWAY_S = 8;
     private static final long MIN_FREED_KIB = 32 << 10;
     private static final long BALLOON_MIB = 128;
     private static final long PAGES_PER_MIB = 256;
@@ -103,8 +105,12 @@ final class KvmSteps {
             expect("sleeping", cluster.inspect("sleeper").path("state").asText());
             expect("awake", cluster.fetch("http://" + address + ":8082/page"));
         }
-        cluster.cli("pause sleeper");
-        cluster.cli("unpause sleeper");
+        String rules = cluster.lab().shell("nft list ruleset");
+        require(
+                Stream.of("ct count over", "limit rate over", "jhash").allMatch(rules::contains),
+                "connection limits are missing: " + rules);
+        requireClocksAfter(cluster, "sleeper", "pause", "unpause");
+        requireClocksAfter(cluster, "sleeper", "sleep", "wake");
         cluster.cli("sleep sleeper");
         expect("resumed", cluster.exec("sleeper", READ_MARK));
         requireConfinedOnKvm(cluster, "sleeper");
@@ -262,13 +268,30 @@ final class KvmSteps {
     private static void requireResumed(KvmCluster cluster, String vm) throws IOException, InterruptedException {
         expect("resumed\nsaved", cluster.exec(vm, READ_MARK + "; echo 3 >/proc/sys/vm/drop_caches; cat /root/file"));
         expect("kvm-clock", cluster.exec(vm, "cat /sys/devices/system/clocksource/*/current_clocksource"));
+        requireWallClock(cluster, vm);
+        requireConfinedOnKvm(cluster, vm);
+    }
+
+    /** The guest's boot time is its wall clock minus its uptime, so it moves by the time that the uptime omits. */
+    private static void requireClocksAfter(KvmCluster cluster, String vm, String suspend, String resume)
+            throws IOException, InterruptedException {
+        String bootTime = "sed -n 's/^btime //p' /proc/stat";
+        long before = Long.parseLong(cluster.exec(vm, bootTime));
+        cluster.cli(suspend + " " + vm);
+        cluster.lab().shell("sleep " + AWAY_S);
+        cluster.cli(resume + " " + vm);
+        long omitted = Long.parseLong(cluster.exec(vm, bootTime)) - before;
+        require(omitted >= AWAY_S / 2, "the uptime of " + vm + " omits only " + omitted + " s of its " + suspend);
+        requireWallClock(cluster, vm);
+    }
+
+    private static void requireWallClock(KvmCluster cluster, String vm) throws IOException, InterruptedException {
         long before = Long.parseLong(cluster.lab().shell("date +%s").strip());
         long guest = Long.parseLong(cluster.exec(vm, "date +%s"));
         long after = Long.parseLong(cluster.lab().shell("date +%s").strip());
         require(
                 guest >= before - MAX_CLOCK_ERROR_S && guest <= after + MAX_CLOCK_ERROR_S,
                 "the clock of " + vm + " shows " + guest + ", its host's between " + before + " and " + after);
-        requireConfinedOnKvm(cluster, vm);
     }
 
     static void requireConfinedOnKvm(KvmCluster cluster, String vm) throws IOException, InterruptedException {

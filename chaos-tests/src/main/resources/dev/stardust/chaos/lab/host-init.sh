@@ -44,6 +44,7 @@ mount -t tmpfs modules /lib/modules
 ln -s "$3" /lib/modules/
 exec 3<>"$1"
 echo up >&3
+while /lab/busybox sleep 1; do echo heartbeat >&3; done &
 while read -r job <&3; do
 	sh "$2/$job.sh" </dev/null >"$2/$job.out" 2>&1 3>&-
 	echo "$job $?" >&3
