@@ -151,7 +151,7 @@ add_runtime() {
 add_shared_files() {
   local share=$tree/share run=("$tree/runtime/bin/java" "@$tree/scripts/cli.options" -cp "$(class_path)")
   mkdir -p "$share"/{man/man1,bash-completion/completions}
-  "${run[@]}" dev.stardust.ops.cli.ManPages "$share/man/man1"
+  "${run[@]}" dev.stardust.ops.cli.root.ManPages "$share/man/man1"
   gzip -9n "$share"/man/man1/*
   "${run[@]}" dev.stardust.ops.cli.Main generate-completion | sed '1{/^#!/d}' >"$share/bash-completion/completions/stardust"
   install -D -m 644 -t "$share/stardust" "$program"/stardust-client.{jar,pom}

@@ -250,6 +250,7 @@ class ArchitectureTest {
                                     "dev.stardust.ops.ssh..",
                                     "dev.stardust.ops.local..",
                                     "dev.stardust.ops.setup..",
+                                    "dev.stardust.ops.demo..",
                                     "dev.stardust.ops.launch.."))));
 
     static final ArchRule DELAYS_USE_THE_SHARED_TIMER = noClasses()
@@ -300,14 +301,14 @@ class ArchitectureTest {
             entry("ops.launch.Lifeline", "blocks on the pipe from the parent JVM for the life of the process"),
             entry("ops.cli.WarmUp", "loads classes during the CLI's start, which must not also load the runtime"),
             entry(
-                    "ops.cli.ResidentJvm",
+                    "ops.cli.resident.ResidentJvm",
                     "blocks on a launcher's socket, and starts each command without the state of another"),
             entry(
                     "ops.cli.LauncherConnection",
                     "runs a signal handler without blocking the socket reader, once for each signal"),
-            entry("ops.cli.SessionClient", "blocks on standard input, and inherits the command's CliContext"),
-            entry("ops.cli.GuestProgram", "blocks on a session's output, and inherits the command's CliContext"),
-            entry("ops.cli.LocalTar", "blocks on tar's error output, and inherits the command's CliContext"),
+            entry("ops.cli.terminal.SessionClient", "blocks on standard input, and inherits the command's CliContext"),
+            entry("ops.cli.guest.GuestProgram", "blocks on a session's output, and inherits the command's CliContext"),
+            entry("ops.cli.support.LocalTar", "blocks on tar's error output, and inherits the command's CliContext"),
             entry("ops.copy.LocalAgent", "blocks on a child's error output until the child exits"),
             entry("chaos.net.NamespaceThread", "moves a thread into a network namespace permanently"),
             entry("chaos.lab.CaseRunner", "reports the stack of a case that hangs"),

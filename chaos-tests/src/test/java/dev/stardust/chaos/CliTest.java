@@ -252,7 +252,7 @@ class CliTest {
             assertTrue(help.out().startsWith("Usage: stardust " + command), help::toString);
         }
         Answer loaded = cli.run(List.of("-Xlog:class+load:stdout"), "ps").ok();
-        assertTrue(loaded.out().contains("dev.stardust.ops.cli.PsCommand"), "classes are listed");
+        assertTrue(loaded.out().contains("dev.stardust.ops.cli.vm.PsCommand"), "classes are listed");
         for (String slow : List.of("org.apache.pekko.", "org.apache.ratis.", "io.aeron.", "java.net.http.")) {
             assertFalse(loaded.out().contains(slow), () -> "ps loads classes of " + slow);
         }

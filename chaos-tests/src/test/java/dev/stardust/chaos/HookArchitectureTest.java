@@ -34,7 +34,7 @@ class HookArchitectureTest {
                 .importPackages("dev.stardust.vm.actor");
         namesNoFeature("LocalVmHost").check(classes);
         namesNoFeature("VmAdoption").check(classes);
-        namesNoFeature("SleepSequence").check(classes);
-        assertTrue(namesNoFeature("DiskHook").evaluate(classes).hasViolation(), "the rule detects a feature");
+        namesNoFeature("lifecycle.SleepSequence").check(classes);
+        assertTrue(namesNoFeature("hook.DiskHook").evaluate(classes).hasViolation(), "the rule detects a feature");
     }
 }

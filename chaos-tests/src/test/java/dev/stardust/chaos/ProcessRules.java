@@ -75,7 +75,7 @@ final class ProcessRules {
     static Set<String> workerCodeUsedElsewhere(List<JavaClass> product) {
         Set<String> found = new TreeSet<>();
         for (JavaClass type : product) {
-            if (runsIn(type, WORKER) || type.getPackageName().equals("dev.stardust.ops.cli")) {
+            if (runsIn(type, WORKER) || type.getPackageName().equals("dev.stardust.ops.cli.volume")) {
                 continue;
             }
             for (Dependency dependency : type.getDirectDependenciesFromSelf()) {

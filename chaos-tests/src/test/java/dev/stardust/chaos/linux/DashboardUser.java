@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.browser.Browser;
-import dev.stardust.ops.cli.ShownCommands;
+import dev.stardust.ops.cli.root.ShownCommands;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;

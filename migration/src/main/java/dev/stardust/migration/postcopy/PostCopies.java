@@ -4,7 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MigrationRecord;
-import dev.stardust.vm.actor.PostCopyVms;
+import dev.stardust.vm.actor.lifecycle.PostCopyVms;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Map;

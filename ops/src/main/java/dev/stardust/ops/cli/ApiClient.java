@@ -40,7 +40,8 @@ import javax.net.ssl.SSLSocketFactory;
  * load.
  */
 public final class ApiClient {
-    static final ObjectMapper JSON = Api.JSON;
+    /** Internal: not part of the supported API. */
+    public static final ObjectMapper JSON = Api.JSON;
     /** Fallback message: the JDK does not expose the body of a 401 response to a request that had a body. */
     private static final String WRONG_TOKEN =
             "wrong or missing API token: pass the node's token file with --token-file or" + " STARDUST_TOKEN_FILE";
@@ -87,9 +88,11 @@ public final class ApiClient {
     /**
      * The command line's client. Nodes connect to each other directly, as their other protocols must.
      *
+     * <p>Internal: not part of the supported API.
+     *
      * @param warnings receives the text of each warning in a response
      */
-    ApiClient(String address, String token, SSLContext tls, Proxies proxies, Consumer<String> warnings) {
+    public ApiClient(String address, String token, SSLContext tls, Proxies proxies, Consumer<String> warnings) {
         this.warnings = warnings;
         this.proxies = proxies;
         sockets = tls == null ? null : tls.getSocketFactory();
@@ -97,19 +100,28 @@ public final class ApiClient {
         this.token = token;
     }
 
-    /** Makes the client read its token again when the node rejects it, because the root token may have been rotated. */
-    ApiClient rereading(Supplier<String> source) {
+    /**
+     * Makes the client read its token again when the node rejects it, because the root token may have been rotated.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public ApiClient rereading(Supplier<String> source) {
         tokenSource = source;
         return this;
     }
 
-    /** Makes the client check the name in the node's certificate, because its CA also signs others. */
-    ApiClient verifyingName() {
+    /**
+     * Makes the client check the name in the node's certificate, because its CA also signs others.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public ApiClient verifyingName() {
         verifiesName = true;
         return this;
     }
 
-    boolean hasNamedToken() {
+    /** Internal: not part of the supported API. */
+    public boolean hasNamedToken() {
         return NamedToken.parse(token).isPresent();
     }
 
@@ -133,8 +145,12 @@ public final class ApiClient {
         return read(tree(operation, body, query, words), operation.answer());
     }
 
-    /** Returns the raw JSON response. For a long-running operation, the response identifies the job. */
-    <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
+    /**
+     * Returns the raw JSON response. For a long-running operation, the response identifies the job.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
         String path = operation.path();
         for (String word : words) {
             if (word.isEmpty() && path.contains("{")) { // The path would name the whole collection.
@@ -171,12 +187,17 @@ public final class ApiClient {
         }
     }
 
-    /** The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support. */
-    int maxPayloadBytes() {
+    /**
+     * The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public int maxPayloadBytes() {
         return takesPlain ? PLAIN_BYTES : JSON_BYTES;
     }
 
-    static <A> A read(JsonNode answer, Class<A> type) {
+    /** Internal: not part of the supported API. */
+    public static <A> A read(JsonNode answer, Class<A> type) {
         try {
             return JSON.treeToValue(answer, type);
         } catch (IOException e) {
@@ -372,15 +393,23 @@ public final class ApiClient {
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());
     }
 
-    /** Returns the address for a browser, or empty if no browser would accept the node's certificate. */
-    Optional<String> browserOrigin() {
+    /**
+     * Returns the address for a browser, or empty if no browser would accept the node's certificate.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public Optional<String> browserOrigin() {
         return sockets == null || verifiesName
                 ? Optional.of((sockets == null ? "http://" : "https://") + address)
                 : Optional.empty();
     }
 
-    /** Opens a direct TLS connection to a node with the cluster's own certificate. */
-    Socket connectTls() throws IOException {
+    /**
+     * Opens a direct TLS connection to a node with the cluster's own certificate.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public Socket connectTls() throws IOException {
         int colon = address.lastIndexOf(':');
         Socket socket = sockets.createSocket();
         try {

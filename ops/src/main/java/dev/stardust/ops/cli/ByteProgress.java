@@ -6,8 +6,12 @@ import me.tongfei.progressbar.ProgressBar;
 import me.tongfei.progressbar.ProgressBarBuilder;
 import me.tongfei.progressbar.ProgressBarStyle;
 
-/** A progress bar that counts bytes. It appears only on a terminal, and only once there is progress to show. */
-final class ByteProgress implements AutoCloseable {
+/**
+ * A progress bar that counts bytes. It appears only on a terminal, and only once there is progress to show.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class ByteProgress implements AutoCloseable {
     private final String label;
     private final boolean shown = Terminal.interactive();
     /** Progress may be reported by threads that have no context. */
@@ -19,12 +23,12 @@ final class ByteProgress implements AutoCloseable {
         this.label = label;
     }
 
-    static ByteProgress of(String label) {
+    public static ByteProgress of(String label) {
         return new ByteProgress(label);
     }
 
     /** Updates the bar. {@code totalBytes} is 0 while the total is unknown. */
-    void to(long doneBytes, long totalBytes) {
+    public void to(long doneBytes, long totalBytes) {
         if (!shown || Math.max(doneBytes, totalBytes) == 0) {
             return;
         }

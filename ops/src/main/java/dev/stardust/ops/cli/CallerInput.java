@@ -11,8 +11,10 @@ import java.util.Map;
 /**
  * Reads the caller's arguments and environment as {@link GuestText}. The JVM's own copies depend on the locale, and
  * lack the bytes that it cannot decode.
+ *
+ * <p>Internal: not part of the supported API.
  */
-final class CallerInput {
+public final class CallerInput {
     /** {@code jvm.sh} replaces the caller's LC_ALL. It keeps the value here after a '=', or nothing if it was unset. */
     private static final String SAVED_LOCALE = "STARDUST_CALLER_LC_ALL";
 
@@ -39,7 +41,7 @@ final class CallerInput {
     }
 
     /** Returns the variables of the current command's caller. */
-    static Map<String, String> environment() {
+    public static Map<String, String> environment() {
         CliContext context = CliContext.current();
         if (!context.ownsProcess()) {
             return context.environment();

@@ -59,13 +59,13 @@ public final class CliContext {
     }
 
     /** The context of the command that this thread works for; the process's own if none was given. */
-    static CliContext current() {
+    public static CliContext current() {
         CliContext context = CURRENT.get();
         return context == null ? PROCESS : context;
     }
 
     /** Runs a command with this as its current context. */
-    int run(IntSupplier command) {
+    public int run(IntSupplier command) {
         CliContext before = CURRENT.get();
         CURRENT.set(this);
         try {
@@ -76,33 +76,33 @@ public final class CliContext {
     }
 
     /** Whether the process's terminal, signals and exit belong to this command. */
-    boolean ownsProcess() {
+    public boolean ownsProcess() {
         return this == PROCESS;
     }
 
     /** Returns the launcher if the command runs in the resident JVM. */
-    Optional<LauncherConnection> launcher() {
+    public Optional<LauncherConnection> launcher() {
         return Optional.ofNullable(launcher);
     }
 
     /** In the resident JVM, starts the command again in a plain JVM. The command must not have changed, read or printed anything yet. */
-    void requirePlainJvm() {
+    public void requirePlainJvm() {
         if (launcher != null) {
             throw launcher.decline();
         }
     }
 
-    Map<String, String> environment() {
+    public Map<String, String> environment() {
         return children.environment();
     }
 
     /** The value of an environment variable, or null. */
-    String variable(String name) {
+    public String variable(String name) {
         return environment().get(name);
     }
 
     /** The file that the user means. {@code -} stays as it is, because it stands for a standard stream. */
-    Path path(String typed) {
+    public Path path(String typed) {
         if (GuestText.hasRawBytes(typed)) {
             throw new CliException(
                     CliException.USAGE,
@@ -124,27 +124,27 @@ public final class CliContext {
     }
 
     /** Standard input. */
-    InputStream in() {
+    public InputStream in() {
         return ownsProcess() ? System.in : in;
     }
 
     /** Standard output for bytes: unbuffered, and a failed write throws. */
-    OutputStream rawOut() {
+    public OutputStream rawOut() {
         return out;
     }
 
     /** Standard error for bytes: unbuffered, and a failed write throws. */
-    OutputStream rawErr() {
+    public OutputStream rawErr() {
         return err;
     }
 
     /** Standard output for text. */
-    PrintStream out() {
+    public PrintStream out() {
         return ownsProcess() ? System.out : new PrintStream(out, true, Charset.defaultCharset());
     }
 
     /** Standard error for text. */
-    PrintStream err() {
+    public PrintStream err() {
         return ownsProcess() ? System.err : new PrintStream(err, true, Charset.defaultCharset());
     }
 }

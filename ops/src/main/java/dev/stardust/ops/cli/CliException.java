@@ -8,24 +8,38 @@ import java.io.IOException;
 public final class CliException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Exit codes: 1 internal error, 2 usage, 3 not found, 4 conflict, 5 timeout, 6 refused or prerequisite missing. */
-    static final int INTERNAL = 1;
+    /**
+     * Exit codes: 1 internal error, 2 usage, 3 not found, 4 conflict, 5 timeout, 6 refused or prerequisite missing.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static final int INTERNAL = 1;
 
-    static final int USAGE = 2;
-    static final int NOT_FOUND = 3;
-    static final int CONFLICT = 4;
-    static final int TIMEOUT = 5;
-    static final int REFUSED = 6;
+    /** Internal: not part of the supported API. */
+    public static final int USAGE = 2;
+    /** Internal: not part of the supported API. */
+    public static final int NOT_FOUND = 3;
+    /** Internal: not part of the supported API. */
+    public static final int CONFLICT = 4;
+    /** Internal: not part of the supported API. */
+    public static final int TIMEOUT = 5;
+    /** Internal: not part of the supported API. */
+    public static final int REFUSED = 6;
 
     private final int exitCode;
     private final transient ErrorDetail detail;
 
-    CliException(int exitCode, String message) {
+    /** Internal: not part of the supported API. */
+    public CliException(int exitCode, String message) {
         this(exitCode, message, null);
     }
 
-    /** A non-null {@code cause} marks a connection failure, which may succeed on retry. */
-    CliException(int exitCode, String message, IOException cause) {
+    /**
+     * A non-null {@code cause} marks a connection failure, which may succeed on retry.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public CliException(int exitCode, String message, IOException cause) {
         this(exitCode, message, cause, ErrorDetail.Kind.OTHER.detail());
     }
 
@@ -35,8 +49,12 @@ public final class CliException extends RuntimeException {
         this.detail = detail;
     }
 
-    /** Converts an error response or a failed job. */
-    static CliException of(JsonNode error) {
+    /**
+     * Converts an error response or a failed job.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static CliException of(JsonNode error) {
         String message = error.path("message").asText();
         return new CliException(
                 exitCodeOf(error.path("code").asText()),
@@ -47,7 +65,8 @@ public final class CliException extends RuntimeException {
                         : LegacyTexts.detail(message));
     }
 
-    static CliException ofRejectedToken(String message) {
+    /** Internal: not part of the supported API. */
+    public static CliException ofRejectedToken(String message) {
         return new CliException(REFUSED, message, null, ErrorDetail.Kind.TOKEN_REJECTED.detail());
     }
 
@@ -56,12 +75,17 @@ public final class CliException extends RuntimeException {
         return detail;
     }
 
-    boolean is(ErrorDetail.Kind kind) {
+    /** Internal: not part of the supported API. */
+    public boolean is(ErrorDetail.Kind kind) {
         return detail.kind() == kind;
     }
 
-    /** Whether the request itself is wrong, so that repeating it cannot help. */
-    boolean isPermanent() {
+    /**
+     * Whether the request itself is wrong, so that repeating it cannot help.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public boolean isPermanent() {
         return is(ErrorDetail.Kind.TOKEN_REJECTED) || exitCode == USAGE;
     }
 
@@ -75,8 +99,12 @@ public final class CliException extends RuntimeException {
         return exitCode;
     }
 
-    /** The exit code for an error code as the API names it. */
-    static int exitCodeOf(String errorCode) {
+    /**
+     * The exit code for an error code as the API names it.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static int exitCodeOf(String errorCode) {
         return switch (errorCode) {
             case "USAGE" -> USAGE;
             case "NOT_FOUND" -> NOT_FOUND;

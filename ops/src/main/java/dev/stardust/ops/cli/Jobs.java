@@ -27,9 +27,11 @@ public final class Jobs {
     /**
      * Starts a long-running operation and waits for its result.
      *
+     * <p>Internal: not part of the supported API.
+     *
      * @param listener receives the partial result after each poll
      */
-    static <Q, A> A run(
+    public static <Q, A> A run(
             ApiClient client, Operation<Q, A> operation, Q body, String label, Consumer<A> listener, String... words) {
         JsonNode started = client.tree(operation, body, "", words);
         return ApiClient.read(
@@ -41,14 +43,22 @@ public final class Jobs {
                 operation.answer());
     }
 
-    /** Starts a long-running operation with a query string and waits for its result. */
-    static <Q, A> A result(ApiClient client, Operation<Q, A> operation, Q body, String query, String... words) {
+    /**
+     * Starts a long-running operation with a query string and waits for its result.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static <Q, A> A result(ApiClient client, Operation<Q, A> operation, Q body, String query, String... words) {
         return ApiClient.read(
                 await(client, client.tree(operation, body, query, words), "", job -> {}), operation.answer());
     }
 
-    /** Waits for a job, but returns early with the partial result once {@code enough} accepts the job's state. */
-    static JsonNode await(
+    /**
+     * Waits for a job, but returns early with the partial result once {@code enough} accepts the job's state.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static JsonNode await(
             ApiClient client, JsonNode started, String label, Consumer<JsonNode> onPoll, Predicate<JsonNode> enough) {
         String path = "/jobs/" + ApiClient.escape(started.path("job").asText());
         try (ByteProgress bar = ByteProgress.of(label)) {

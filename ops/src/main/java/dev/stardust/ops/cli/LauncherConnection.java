@@ -19,8 +19,12 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.IntConsumer;
 import java.util.stream.Stream;
 
-/** The resident JVM's connection to the native launcher of one command. See docs/internals/launcher.md. Thread-safe. */
-final class LauncherConnection {
+/**
+ * The resident JVM's connection to the native launcher of one command. See docs/internals/launcher.md. Thread-safe.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class LauncherConnection {
     // The frame types of relay.c. The first three are also descriptors.
     private static final int INPUT = 0;
     private static final int OUTPUT = 1;
@@ -39,7 +43,7 @@ final class LauncherConnection {
     private static final byte[] EMPTY = {};
 
     /** Ends a command in the resident JVM. It is an error, so that no command treats it as a failure to report or retry. */
-    static final class Abort extends Error {
+    public static final class Abort extends Error {
         private static final long serialVersionUID = 1L;
     }
 
@@ -60,7 +64,7 @@ final class LauncherConnection {
     private volatile IntConsumer signalHandler = number -> {};
 
     /** Reads the command. Fails if the launcher does not know the secret. */
-    LauncherConnection(SocketChannel channel, byte[] secret) throws IOException {
+    public LauncherConnection(SocketChannel channel, byte[] secret) throws IOException {
         this.channel = channel;
         Frame command = receive();
         byte[] bytes = command.bytes();
@@ -76,11 +80,11 @@ final class LauncherConnection {
         environment = CallerInput.variables(texts.subList(2 + command.value(), texts.size()));
     }
 
-    String[] arguments() {
+    public String[] arguments() {
         return arguments.toArray(String[]::new);
     }
 
-    CliContext context() {
+    public CliContext context() {
         return new CliContext(
                 directory,
                 environment,
@@ -95,37 +99,37 @@ final class LauncherConnection {
     }
 
     /** Waits while the launcher is suspended, and aborts the command if the launcher has exited. */
-    void ping() {
+    public void ping() {
         call(PING, 0, EMPTY);
     }
 
     /** Passes SIGHUP, SIGINT and SIGTERM to the handler until {@link #releaseSignals}. */
-    void trapSignals(IntConsumer handler) {
+    public void trapSignals(IntConsumer handler) {
         signalHandler = handler;
         call(TRAP, 1, EMPTY);
     }
 
-    void releaseSignals() {
+    public void releaseSignals() {
         call(TRAP, 0, EMPTY);
     }
 
     /** Sets the text that the launcher prints if a signal terminates it. */
-    void setNote(String text) {
+    public void setNote(String text) {
         call(NOTE, 0, text.getBytes(Charset.defaultCharset()));
     }
 
-    void exit(int code) {
+    public void exit(int code) {
         send(EXIT, code, EMPTY);
     }
 
     /** Makes the launcher run the command in a plain JVM, and returns the error that ends it here. */
-    Abort decline() {
+    public Abort decline() {
         send(DECLINE, 0, EMPTY);
         return new Abort();
     }
 
     /** Delivers responses and signals, and throws when the launcher has exited. */
-    void dispatch() throws IOException {
+    public void dispatch() throws IOException {
         try {
             while (true) {
                 Frame frame = receive();

@@ -5,8 +5,12 @@ import dev.stardust.cluster.protocol.ErrorDetail;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Derives from a text the facts that older nodes and guest agents report in no other way. The texts are theirs. */
-final class LegacyTexts {
+/**
+ * Derives from a text the facts that older nodes and guest agents report in no other way. The texts are theirs.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class LegacyTexts {
     private static final Pattern RESTART_ADVICE =
             Pattern.compile("Stop the VM, repeat the change, and start the VM again(?: \\(add ([\\w -]+)\\))?$");
 
@@ -28,12 +32,12 @@ final class LegacyTexts {
                 .detail();
     }
 
-    static boolean restartPending(JsonNode vm) {
+    public static boolean restartPending(JsonNode vm) {
         return vm.path("reason").asText().contains(" follows after ");
     }
 
     /** An older agent responds to an unknown option only with its usage. */
-    static boolean agentLacksOption(String stderr) {
+    public static boolean agentLacksOption(String stderr) {
         return stderr.startsWith("usage: stardust-agent");
     }
 }

@@ -5,8 +5,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Expands Docker's one-word image commands, such as {@code pull} and {@code rmi}, to {@code image} subcommands. */
-final class ShortForms {
+/**
+ * Expands Docker's one-word image commands, such as {@code pull} and {@code rmi}, to {@code image} subcommands.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class ShortForms {
     private static final Map<String, String> ALL = Map.of(
             "images", "ls",
             "pull", "pull",
@@ -19,12 +23,12 @@ final class ShortForms {
 
     private ShortForms() {}
 
-    static List<String> names() {
+    public static List<String> names() {
         return ALL.keySet().stream().sorted().toList();
     }
 
     /** Returns the arguments with a leading short form expanded. */
-    static String[] spelledOut(String... args) {
+    public static String[] spelledOut(String... args) {
         if (args.length == 0 || !ALL.containsKey(args[0])) {
             return args;
         }

@@ -7,19 +7,23 @@ import java.util.List;
 import org.jline.terminal.spi.SystemStream;
 import org.jline.terminal.spi.TerminalProvider;
 
-/** Detects whether the CLI's standard streams are connected to a terminal. */
-final class Terminal {
+/**
+ * Detects whether the CLI's standard streams are connected to a terminal.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class Terminal {
     private Terminal() {}
 
     /**
      * Whether standard error, where progress goes, is a terminal. {@code System.console} cannot show this since JDK 22.
      */
-    static boolean interactive() {
+    public static boolean interactive() {
         return isTerminal(2);
     }
 
     /** True when a descriptor of this process is a terminal. */
-    static boolean isTerminal(int fd) {
+    public static boolean isTerminal(int fd) {
         if (!CliContext.current().ownsProcess()) {
             return CliContext.current()
                     .launcher()

@@ -39,8 +39,12 @@ public final class Units {
         return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
     }
 
-    /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */
-    static int seconds(String option, String text) {
+    /**
+     * Parses a duration such as {@code 90s}. {@code option} is named in the error message.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static int seconds(String option, String text) {
         Matcher time = Pattern.compile("([0-9]{1,5})([smhd])").matcher(text);
         if (!time.matches()) {
             throw new CliException(
@@ -48,5 +52,14 @@ public final class Units {
         }
         long unit = Map.of("m", 60, "h", 3600, "d", 86_400).getOrDefault(time.group(2), 1);
         return (int) Math.min(Integer.MAX_VALUE, Integer.parseInt(time.group(1)) * unit);
+    }
+
+    /**
+     * Formats an ISO 8601 timestamp for display.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static String time(String timestamp) {
+        return timestamp.replaceFirst("T", " ").replaceFirst("[.Z].*", "");
     }
 }

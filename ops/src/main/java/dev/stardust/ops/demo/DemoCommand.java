@@ -17,7 +17,7 @@ import picocli.CommandLine.Spec;
                     + " test guests, migrates one, kills processes and verifies the results."
         },
         footer = {"stardust demo", "stardust demo --keep --moves 5"})
-final class DemoCommand implements Callable<Integer> {
+public final class DemoCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 

@@ -8,7 +8,7 @@ import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.SurplusCopies;
+import dev.stardust.vm.actor.move.SurplusCopies;
 import dev.stardust.vm.dedup.HostUsage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

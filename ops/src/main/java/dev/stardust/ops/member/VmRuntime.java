@@ -22,19 +22,21 @@ import dev.stardust.vm.actor.GuestWork;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.actor.KeptDisks;
 import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LeftMemories;
-import dev.stardust.vm.actor.LocalDisks;
 import dev.stardust.vm.actor.LocalVmHost;
-import dev.stardust.vm.actor.MovedData;
-import dev.stardust.vm.actor.MovingDisks;
 import dev.stardust.vm.actor.MovingVolumes;
-import dev.stardust.vm.actor.PostCopyVms;
 import dev.stardust.vm.actor.Replicas;
 import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
-import dev.stardust.vm.actor.SurplusCopies;
+import dev.stardust.vm.actor.hook.StandardHooks;
+import dev.stardust.vm.actor.host.LocalHostActor;
+import dev.stardust.vm.actor.lifecycle.LocalDisks;
+import dev.stardust.vm.actor.lifecycle.PostCopyVms;
+import dev.stardust.vm.actor.move.KeptDisks;
+import dev.stardust.vm.actor.move.MovedData;
+import dev.stardust.vm.actor.move.MovingDisks;
+import dev.stardust.vm.actor.move.SurplusCopies;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
@@ -137,8 +139,17 @@ final class VmRuntime {
         RingTier ringTier = storage.chunks().tier();
         LazyMemories lazy =
                 components.add(new LazyMemories(ringTier, storage.firstReads(), workers, settings.lazyFromBytes()));
-        vmHost = components.add(
-                new LocalVmHost(data, ringTier, storage.disks(), lazy, workers, network, hypervisors, boots, blocking));
+        vmHost = components.add(new LocalVmHost(
+                data,
+                ringTier,
+                storage.disks(),
+                lazy,
+                workers,
+                network,
+                hypervisors,
+                boots,
+                blocking,
+                StandardHooks::of));
         selfTest = SelfTestRuntime.applies(settings, hypervisors)
                 ? Optional.of(components.add(new SelfTestRuntime(member, vmHost.services(), workerSettings)))
                 : Optional.empty();
@@ -273,7 +284,7 @@ final class VmRuntime {
     }
 
     Behavior<HostActor.Command> hostBehavior() {
-        return HostActor.create(hostId, vmHost, logs, consoles, guests, saver, workers::machine);
+        return LocalHostActor.behavior(hostId, vmHost, logs, consoles, guests, saver, workers::machine);
     }
 
     Behavior<Migrations.Command> migrationsBehavior(ActorRef<HostActor.Command> host) {

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.ops.build.BuildCache;
+import dev.stardust.ops.cli.image.TestLogins;
+import dev.stardust.ops.cli.support.LocalTar;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -69,9 +71,7 @@ class CliContextTest {
         String repository = "registry.invalid/app";
         assertEquals(
                 "own " + dir.toRealPath(),
-                inContext(() -> new StoredLogins(ENVIRONMENT).of(List.of(repository)))
-                        .get(repository)
-                        .user());
+                inContext(() -> TestLogins.of(ENVIRONMENT, repository)).user());
     }
 
     @Test

@@ -38,7 +38,8 @@ public interface BaseSaver {
             this(entry, spec, storedBytes, pausedUs, error, null);
         }
 
-        static Saved failed(String error) {
+        /** Internal: not part of the supported API. */
+        public static Saved failed(String error) {
             return new Saved(null, null, 0, 0, error);
         }
     }
@@ -63,13 +64,21 @@ public interface BaseSaver {
             return CompletableFuture.completedStage(null);
         }
 
-        /** Returns hooks that only wait for {@code line} or {@code ready}. */
-        static Moment of(String line, CompletionStage<?> ready) {
+        /**
+         * Returns hooks that only wait for {@code line} or {@code ready}.
+         *
+         * <p>Internal: not part of the supported API.
+         */
+        public static Moment of(String line, CompletionStage<?> ready) {
             return new Moment(line, ready, Moment::nothing, Moment::nothing, () -> {});
         }
 
-        /** Returns hooks for an immediate snapshot. */
-        static Moment now(Runnable safe) {
+        /**
+         * Returns hooks for an immediate snapshot.
+         *
+         * <p>Internal: not part of the supported API.
+         */
+        public static Moment now(Runnable safe) {
             return new Moment(null, nothing(), Moment::nothing, Moment::nothing, safe);
         }
     }

@@ -61,8 +61,12 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
                         && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
     }
 
-    /** Combines the device reports with the guest's metrics, which come from its agent and from its machine. */
-    static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> ofAgent) {
+    /**
+     * Combines the device reports with the guest's metrics, which come from its agent and from its machine.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> ofAgent) {
         List<DeviceReport> all = new ArrayList<>();
         SortedMap<String, Long> guest = new TreeMap<>(ofAgent);
         for (DeviceReport device : devices) {
@@ -79,13 +83,21 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
         return new DeviceReports(all, "");
     }
 
-    /** Adds the memory that the VM's network helper processes use on the host. */
-    DeviceReports withNetworkMemory(long bytes) {
+    /**
+     * Adds the memory that the VM's network helper processes use on the host.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public DeviceReports withNetworkMemory(long bytes) {
         return withMemoryGauge("network.bytes", bytes);
     }
 
-    /** Adds the size of the writable layers, unless it is null. */
-    DeviceReports withLayers(Long bytes) {
+    /**
+     * Adds the size of the writable layers, unless it is null.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public DeviceReports withLayers(Long bytes) {
         return bytes == null ? this : withMemoryGauge(LAYERS, bytes);
     }
 
@@ -98,7 +110,8 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
                 error);
     }
 
-    static DeviceReports failed(String error) {
+    /** Internal: not part of the supported API. */
+    public static DeviceReports failed(String error) {
         return new DeviceReports(List.of(), error);
     }
 }

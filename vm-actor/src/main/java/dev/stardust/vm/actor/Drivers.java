@@ -48,7 +48,7 @@ public final class Drivers implements AutoCloseable {
     }
 
     /** Returns the VM's driver, even if this host can no longer start machines with it. */
-    Driver of(ResolvedSpec vm) {
+    public Driver of(ResolvedSpec vm) {
         DriverProfile profile = node.hypervisors().preferred(vm).driver();
         return drivers.stream()
                 .filter(driver -> driver.profile().equals(profile))
@@ -56,7 +56,7 @@ public final class Drivers implements AutoCloseable {
                 .orElseThrow();
     }
 
-    List<Driver> all() {
+    public List<Driver> all() {
         return drivers;
     }
 
@@ -65,7 +65,7 @@ public final class Drivers implements AutoCloseable {
     }
 
     /** Completes when the host has memory for a sleeping VM. An encrypted host loads all of its memory at once. */
-    CompletionStage<Void> admitWake(ResolvedSpec vm) {
+    public CompletionStage<Void> admitWake(ResolvedSpec vm) {
         return admission().await(DataLayout.isEncrypted(node.data()) ? (long) vm.memoryMib() << 20 : 0);
     }
 

@@ -32,8 +32,12 @@ public record GuestOrder(
         variables = Map.copyOf(variables);
     }
 
-    /** Returns this request with the main command's environment variables as defaults. */
-    GuestOrder withEnvironmentOf(Workload workload) {
+    /**
+     * Returns this request with the main command's environment variables as defaults.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public GuestOrder withEnvironmentOf(Workload workload) {
         if (workload == null) {
             return this;
         }
@@ -42,7 +46,8 @@ public record GuestOrder(
         return new GuestOrder(command, all, folder, user, columns, rows, input, expected);
     }
 
-    boolean attachesToMainCommand() {
+    /** Internal: not part of the supported API. */
+    public boolean attachesToMainCommand() {
         return command.isEmpty();
     }
 

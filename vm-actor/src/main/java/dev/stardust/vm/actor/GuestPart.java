@@ -44,7 +44,8 @@ public record GuestPart(
         this(data, errors, taken, started, ended, code, error, more, false);
     }
 
-    static GuestPart of(ExecEvent event) {
+    /** Internal: not part of the supported API. */
+    public static GuestPart of(ExecEvent event) {
         if (event instanceof ExecEvent.Moving) {
             GuestPart failed = failed("the VM is migrating. Try again when 'stardust ps' shows it as running");
             return new GuestPart(NOTHING, false, 0, false, true, failed.code, failed.error, false, true);
@@ -65,7 +66,8 @@ public record GuestPart(
         return new GuestPart(NOTHING, false, 0, false, true, failed.code(), failed.error(), false);
     }
 
-    static GuestPart failed(String error) {
+    /** Internal: not part of the supported API. */
+    public static GuestPart failed(String error) {
         return of(new ExecEvent.Failed(error));
     }
 

@@ -61,25 +61,36 @@ public final class GuestWork implements AutoCloseable {
         return FreePages.find(agents(), vm);
     }
 
-    GuestAgents agents() {
+    /** Internal: not part of the supported API. */
+    public GuestAgents agents() {
         return services.agents();
     }
 
-    SessionMigrations migrations() {
+    /** Internal: not part of the supported API. */
+    public SessionMigrations migrations() {
         return services.sessions().migrations();
     }
 
-    /** Returns whether a client runs a command in the guest, is attached to it or copies a file. */
-    boolean hasClients(String vm) {
+    /**
+     * Returns whether a client runs a command in the guest, is attached to it or copies a file.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public boolean hasClients(String vm) {
         return services.sessions().hasOpen(vm) || services.copies().hasOpen(vm);
     }
 
-    /** See {@link GuestSessions#exitDelivered}. */
-    CompletionStage<Void> exitDelivered(String vm) {
+    /**
+     * See {@link GuestSessions#exitDelivered}.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public CompletionStage<Void> exitDelivered(String vm) {
         return services.sessions().exitDelivered(vm);
     }
 
-    GuestPart openSession(String vm, String id, GuestOrder order, long waitMs) {
+    /** Internal: not part of the supported API. */
+    public GuestPart openSession(String vm, String id, GuestOrder order, long waitMs) {
         GuestSessions sessions = services.sessions();
         return GuestPart.of(
                 order.attachesToMainCommand()
@@ -87,23 +98,27 @@ public final class GuestWork implements AutoCloseable {
                         : sessions.exec(vm, id, order::toCommand, waitMs));
     }
 
-    CompletionStage<GuestPart> sendInput(String vm, String id, GuestInput input) {
+    /** Internal: not part of the supported API. */
+    public CompletionStage<GuestPart> sendInput(String vm, String id, GuestInput input) {
         GuestSessions sessions = services.sessions();
         ExecInput exec = new ExecInput(input.bytes(), input.end(), input.signal(), input.columns(), input.rows());
         return (input.leave() ? sessions.leave(vm, id) : sessions.put(vm, id, exec)).thenApply(GuestPart::of);
     }
 
-    CompletionStage<GuestPart> fetchOutput(String vm, String id) {
+    /** Internal: not part of the supported API. */
+    public CompletionStage<GuestPart> fetchOutput(String vm, String id) {
         return services.sessions().fetch(vm, id).thenApply(GuestPart::of);
     }
 
-    CompletionStage<CopyPart> beginCopy(String vm, String id, CopyOrder order, long waitMs) {
+    /** Internal: not part of the supported API. */
+    public CompletionStage<CopyPart> beginCopy(String vm, String id, CopyOrder order, long waitMs) {
         GuestCopies.Request request = new GuestCopies.Request(
                 order.toGuest(), order.path(), order.source(), order.sizeBytes(), order.mode(), order.modifiedMs());
         return orFailed(services.copies().begin(vm, id, request, waitMs).thenApply(CopyPart::at));
     }
 
-    CompletionStage<CopyPart> continueCopy(String vm, String id, CopyStep step) {
+    /** Internal: not part of the supported API. */
+    public CompletionStage<CopyPart> continueCopy(String vm, String id, CopyStep step) {
         GuestCopies copies = services.copies();
         CompletionStage<CopyPart> part =
                 switch (step.what()) {

@@ -45,26 +45,8 @@ import java.util.function.Function;
 
 /** The services that the VMs of one host share, and the list of {@link VmHook}s that use them. Thread-safe. */
 public final class HostServices implements SpareMachines.Host {
-    /**
-     * A VM's features are set up from the top, and released from the bottom. The boot needs the hardware, the addresses
-     * and the driver. Saved memory starts to load before the disks, and volumes and layers follow the disks.
-     */
-    final VmHooks hooks = new VmHooks(List.of(
-            new AgentHook(),
-            new HardwareHook(this),
-            new SleepHook(this),
-            new NetworkHook(this),
-            new ClusterNetworkHook(this),
-            new HostDirectoryHook(this),
-            new DriverHook(this),
-            new BootHook(this),
-            new SavedMemoryHook(this),
-            new DiskHook(this),
-            new DiskReplicaHook(this),
-            new VolumeHook(this),
-            new LayerHook(this),
-            new PersistentMemoryHook(this)));
 
+    final VmHooks hooks;
     final Path data;
     final VmRecords records;
     final BlockingTasks blocking;
@@ -82,7 +64,7 @@ public final class HostServices implements SpareMachines.Host {
     final Hibernation hibernation;
     final Drivers drivers;
 
-    volatile Consumer<HostActor.Submit> queues = HostActor.Submit::refuse;
+    volatile Consumer<HostActor.BackgroundRequest> queues = HostActor.BackgroundRequest::refuse;
     volatile Care care = Care.NONE;
     volatile Function<ResolvedSpec, String> workerGroups = vm -> "";
     volatile Optional<PersistentMemories> persistent = Optional.empty();
@@ -99,7 +81,9 @@ public final class HostServices implements SpareMachines.Host {
             HostNetwork network,
             Hypervisors found,
             SavedBoots boots,
-            Executor executor) {
+            Executor executor,
+            Function<HostServices, List<VmHook>> features) {
+        hooks = new VmHooks(features.apply(this));
         this.data = data;
         this.workers = workers;
         this.boots = boots;
@@ -128,9 +112,93 @@ public final class HostServices implements SpareMachines.Host {
     }
 
     /** Connects the background work to the operation queues of the VMs. */
-    void submitTo(Consumer<HostActor.Submit> host) {
+    public void submitTo(Consumer<HostActor.BackgroundRequest> host) {
         queues = host;
         boots.submitTo(host);
+    }
+
+    public void submit(HostActor.BackgroundRequest request) {
+        queues.accept(request);
+    }
+
+    public VmHooks hooks() {
+        return hooks;
+    }
+
+    public Path data() {
+        return data;
+    }
+
+    public VmRecords records() {
+        return records;
+    }
+
+    public BlockingTasks blocking() {
+        return blocking;
+    }
+
+    public Workers workers() {
+        return workers;
+    }
+
+    public OfferedCpus cpus() {
+        return cpus;
+    }
+
+    public HypervisorChoice hypervisors() {
+        return hypervisors;
+    }
+
+    public HostDisks disks() {
+        return disks;
+    }
+
+    public VmNetworks networks() {
+        return networks;
+    }
+
+    public SavedMemories memories() {
+        return memories;
+    }
+
+    public SavedBoots boots() {
+        return boots;
+    }
+
+    public SpareLinks spareLinks() {
+        return spareLinks;
+    }
+
+    public WorkerMove moves() {
+        return moves;
+    }
+
+    public Hibernation hibernation() {
+        return hibernation;
+    }
+
+    public Drivers drivers() {
+        return drivers;
+    }
+
+    public Care care() {
+        return care;
+    }
+
+    public Function<ResolvedSpec, String> workerGroups() {
+        return workerGroups;
+    }
+
+    public Optional<PersistentMemories> persistent() {
+        return persistent;
+    }
+
+    public Optional<VolumeReplicator> replicas() {
+        return replicas;
+    }
+
+    public Optional<DiskReplicator> diskReplicas() {
+        return diskReplicas;
     }
 
     public HypervisorHistory history() {
@@ -156,11 +224,11 @@ public final class HostServices implements SpareMachines.Host {
         workerGroups = groups;
     }
 
-    Path directory(String vm) {
+    public Path directory(String vm) {
         return disks.directories().of(vm);
     }
 
-    PlacedVm placed(VmRecord vm, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
+    public PlacedVm placed(VmRecord vm, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
         return new PlacedVm(
                 vm.name(), vm.epoch(), vm.spec(), () -> care.permit(vm), fillMemory, workerGroups.apply(vm.spec()));
     }
@@ -189,14 +257,14 @@ public final class HostServices implements SpareMachines.Host {
     }
 
     /** Returns the specs of the VMs that hold their published ports. */
-    List<ResolvedSpec> runningVms() throws IOException {
+    public List<ResolvedSpec> runningVms() throws IOException {
         return records.all().values().stream()
                 .filter(vm -> vm.state() == VmState.RUNNING || vm.state().isSuspended())
                 .map(VmRecord::spec)
                 .toList();
     }
 
-    HotplugHost hotplug() {
+    public HotplugHost hotplug() {
         ChangeJournal journal = new ChangeJournal(DataLayout.records(data));
         return new HotplugHost(
                 requests,
@@ -212,7 +280,7 @@ public final class HostServices implements SpareMachines.Host {
     }
 
     /** Returns whether the VM's guest is on disk, whatever its record says and even if a worker still has its machine. */
-    boolean isAsleep(String vm) {
+    public boolean isAsleep(String vm) {
         return hibernation.image(vm).isValid();
     }
 

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.vm.actor.hook.StandardHooks;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
@@ -13,6 +14,7 @@ import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -45,7 +47,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
      *
      * @param data the node's data directory
      * @param blocking executor for file I/O, external programs and waiting for chunks
+     * @deprecated Use the constructor that takes the hooks.
      */
+    @Deprecated
+    @SuppressWarnings("InlineMeSuggester")
     public LocalVmHost(
             Path data,
             RingTier chunks,
@@ -58,7 +63,13 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this(data, chunks, disks, null, workers, network, hypervisors, boots, blocking);
     }
 
-    /** Creates a host that can load saved memory lazily. */
+    /**
+     * Creates a host that can load saved memory lazily.
+     *
+     * @deprecated Use the constructor that takes the hooks.
+     */
+    @Deprecated
+    @SuppressWarnings("InlineMeSuggester")
     public LocalVmHost(
             Path data,
             RingTier chunks,
@@ -69,7 +80,28 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             Hypervisors hypervisors,
             SavedBoots boots,
             Executor blocking) {
-        services = new HostServices(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking);
+        this(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking, StandardHooks::of);
+    }
+
+    /**
+     * Internal: not part of the supported API.
+     *
+     * @param lazy null if saved memory is always fetched completely
+     * @param features creates the hooks; it must not use the services, which are still being set up
+     */
+    public LocalVmHost(
+            Path data,
+            RingTier chunks,
+            VmDisks disks,
+            LazyMemories lazy,
+            Workers workers,
+            HostNetwork network,
+            Hypervisors hypervisors,
+            SavedBoots boots,
+            Executor blocking,
+            Function<HostServices, List<VmHook>> features) {
+        services =
+                new HostServices(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking, features);
         hooks = services.hooks;
         records = services.records;
         this.blocking = services.blocking;
@@ -147,7 +179,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 drivers().admission().await(0).thenCompose(admitted -> ahead.run(() -> hooks.expect(record, postCopy)));
     }
 
-    CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
+    /** Internal: not part of the supported API. */
+    public CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
         return hooks.start(
                 new VmHook.Start(record, source, null),
                 start -> drivers().of(start.vm().spec()).start(placed(start.vm(), start.fillMemory()), start.source()));
@@ -281,27 +314,33 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return services;
     }
 
-    VmHooks hooks() {
+    /** Internal: not part of the supported API. */
+    public VmHooks hooks() {
         return hooks;
     }
 
-    PlacedVm placed(VmRecord record, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
+    /** Internal: not part of the supported API. */
+    public PlacedVm placed(VmRecord record, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
         return services.placed(record, fillMemory);
     }
 
-    Optional<RemoteMachine> machine(String vm) {
+    /** Internal: not part of the supported API. */
+    public Optional<RemoteMachine> machine(String vm) {
         return services.workers.machine(vm);
     }
 
-    VmRecords recordFiles() {
+    /** Internal: not part of the supported API. */
+    public VmRecords recordFiles() {
         return records;
     }
 
-    BlockingTasks blocking() {
+    /** Internal: not part of the supported API. */
+    public BlockingTasks blocking() {
         return blocking;
     }
 
-    Path folder(String vm) {
+    /** Internal: not part of the supported API. */
+    public Path folder(String vm) {
         return services.directory(vm);
     }
 }

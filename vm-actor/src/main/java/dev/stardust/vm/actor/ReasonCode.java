@@ -30,7 +30,7 @@ public enum ReasonCode {
                 .orElse(OTHER);
     }
 
-    static ReasonCode of(EndCause cause) {
+    public static ReasonCode of(EndCause cause) {
         return cause == EndCause.RESET ? GUEST_RESET : OTHER;
     }
 }

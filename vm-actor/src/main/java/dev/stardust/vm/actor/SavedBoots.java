@@ -34,7 +34,7 @@ public final class SavedBoots {
     private BaseSaver saver;
     private Function<String, Optional<RemoteMachine>> machines = vm -> Optional.empty();
 
-    private volatile Consumer<HostActor.Submit> queues = HostActor.Submit::refuse;
+    private volatile Consumer<HostActor.BackgroundRequest> queues = HostActor.BackgroundRequest::refuse;
 
     private record Booting(String key, VmRecord record) {}
 
@@ -65,16 +65,18 @@ public final class SavedBoots {
     }
 
     /** Connects to the operation queues of the host's VMs. */
-    void submitTo(Consumer<HostActor.Submit> host) {
+    void submitTo(Consumer<HostActor.BackgroundRequest> host) {
         queues = host;
     }
 
     /**
      * Returns the record to start the VM with, which resumes from a cached boot if one matches.
      *
+     * <p>Internal: not part of the supported API.
+     *
      * @param like the VM's boot key; empty if its boot cannot be shared
      */
-    VmRecord begin(Optional<String> like, VmRecord cold) {
+    public VmRecord begin(Optional<String> like, VmRecord cold) {
         Optional<String> key = like.filter(known -> used && BootCache.mayShareBoot(catalog.now(), cold.name()));
         booting.remove(cold.name()); // Drop any entry from an earlier start.
         Optional<SnapshotEntry> known = key.flatMap(cache::find);
@@ -86,8 +88,12 @@ public final class SavedBoots {
         return cold;
     }
 
-    /** Forgets a VM that has left this host, so that a new VM with its name is not mistaken for it. */
-    void gone(String vm) {
+    /**
+     * Forgets a VM that has left this host, so that a new VM with its name is not mistaken for it.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public void gone(String vm) {
         booting.remove(vm);
     }
 
@@ -112,11 +118,12 @@ public final class SavedBoots {
     private CompletionStage<BaseSaver.Saved> save(VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
         CompletableFuture<BaseSaver.Saved> saved = new CompletableFuture<>();
         BaseSaver.Moment hooks = BaseSaver.Moment.now(() -> resumed.complete(null));
-        queues.accept(new HostActor.Submit(
+        queues.accept(new HostActor.SaveBoot(
                 vm.name(),
                 missing -> saved.complete(BaseSaver.Saved.failed(missing.message())),
-                context -> new SnapshotOperations(context)
-                        .takeBoot(machine, () -> saver.save(vm, machine, hooks, Keeping.WHOLE), saved::complete)));
+                machine,
+                () -> saver.save(vm, machine, hooks, Keeping.WHOLE),
+                saved::complete));
         return saved;
     }
 

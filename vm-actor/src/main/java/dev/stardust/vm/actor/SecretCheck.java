@@ -13,7 +13,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 public record SecretCheck(String vm, Map<String, String> files, ActorRef<VmReply> replyTo)
         implements HostActor.Command, ClusterMessage {
-    void respond(GuestWork guests) {
+    public void respond(GuestWork guests) {
         guests.agents()
                 .checkSecrets(files)
                 .whenComplete((done, failure) -> replyTo.tell(

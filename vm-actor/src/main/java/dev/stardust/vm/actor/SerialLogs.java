@@ -38,8 +38,12 @@ public final class SerialLogs {
         return CompletableFuture.supplyAsync(() -> part(file(vm), offset), blocking);
     }
 
-    /** An empty part whose {@link LogPart#next} is the offset of the first output since that time. */
-    CompletionStage<LogPart> seek(String vm, long sinceMs) {
+    /**
+     * An empty part whose {@link LogPart#next} is the offset of the first output since that time.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public CompletionStage<LogPart> seek(String vm, long sinceMs) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     Path log = file(vm);

@@ -13,11 +13,11 @@ public sealed interface SleepRequest extends HostActor.Command {
         public static final Reason IDLE =
                 new Reason("idle while its host is short of memory", ReasonCode.IDLE_UNDER_PRESSURE);
 
-        Reason(String text) {
+        public Reason(String text) {
             this(text, ReasonCode.OTHER);
         }
 
-        boolean waitsForMemory() {
+        public boolean waitsForMemory() {
             return code == ReasonCode.WAITING_FOR_MEMORY;
         }
     }

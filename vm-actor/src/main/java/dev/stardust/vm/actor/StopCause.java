@@ -53,7 +53,7 @@ public record StopCause(Kind kind, String text) {
     }
 
     /** A stop that is the first half of a move by a restart. */
-    static StopCause movingTo(String host) {
+    public static StopCause movingTo(String host) {
         return new StopCause(Kind.MOVE, "it was shut down for its move to " + host);
     }
 
@@ -62,7 +62,7 @@ public record StopCause(Kind kind, String text) {
         return new StopCause(Kind.UNWANTED, "deployment " + deployment + " no longer includes it");
     }
 
-    boolean outlasts(StopCause other) {
+    public boolean outlasts(StopCause other) {
         return other == null || kind.compareTo(other.kind) > 0;
     }
 }

@@ -1,6 +1,6 @@
 package dev.stardust.vm.actor;
 
-/** An event in the lifecycle of a VM on one host. Each transition of {@link VmLifecycle} is caused by one. */
+/** An event in the lifecycle of a VM on one host. Each transition of {@code VmLifecycle} is caused by one. */
 public sealed interface VmEvent {
     /** Returns the code of the event's reason. Internal: not part of the supported API. */
     default ReasonCode reasonCode() {

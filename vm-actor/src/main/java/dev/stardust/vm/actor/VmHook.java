@@ -19,23 +19,37 @@ import java.util.function.Function;
 
 /**
  * What happens to one feature of a VM, such as its disks or its networks, when the VM is prepared, suspended, moved,
- * recovered and released. A hook overrides only the methods that concern its feature. {@link HostServices#hooks} is the
+ * recovered and released. A hook overrides only the methods that concern its feature. {@code StandardHooks} has the
  * list, and {@link VmHooks} runs it.
  *
  * <p>A method that takes {@code next} wraps the remaining hooks and the operation itself: it calls {@code next} once, and
  * undoes its own work if that fails. Methods may block unless they return a stage.
+ *
+ * <p>Internal: not part of the supported API.
  */
-interface VmHook {
+public interface VmHook {
+    /** The key of the persistent memory's save file among the {@link #storedFiles}. */
+    String MEMORY_SAVE = "memory";
+
+    /** The operation that runs a hook. A later operation may cancel it. */
+    interface Cancellable {
+        /** Throws a {@code ClusterException} if the operation is cancelled. */
+        void checkCancelled();
+
+        /** Returns a copy of a step that fails as soon as the operation is cancelled. */
+        <T> CompletableFuture<T> unlessCancelled(CompletionStage<T> step);
+    }
+
     /** The start of one machine. See {@link PlacedVm} for {@code fillMemory}. */
     record Start(VmRecord vm, StartSource source, Function<RemoteMachine, CompletionStage<?>> fillMemory) {}
 
     /** A pause or, if {@code sleeps}, a sleep. With {@code onlyIfIdle}, an open connection cancels the sleep. */
-    record Suspension(VmRecord vm, boolean sleeps, boolean onlyIfIdle, GuestWork guests, Operation operation) {
+    record Suspension(VmRecord vm, boolean sleeps, boolean onlyIfIdle, GuestWork guests, Cancellable operation) {
         /** After this time, a guest that hangs or still boots is treated like one without an agent. */
-        static final int GUEST_TIMEOUT_S = 15;
+        public static final int GUEST_TIMEOUT_S = 15;
 
         /** Waits for a step that a guest can delay. Returns empty if it fails, takes too long or is cancelled. */
-        <T> Optional<T> attempt(CompletionStage<T> step) {
+        public <T> Optional<T> attempt(CompletionStage<T> step) {
             return Optional.ofNullable(operation
                     .unlessCancelled(step)
                     .orTimeout(GUEST_TIMEOUT_S, TimeUnit.SECONDS)

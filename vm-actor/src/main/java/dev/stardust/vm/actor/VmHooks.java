@@ -19,8 +19,12 @@ import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs a list of hooks as one, in the order that {@link VmHook} states. Outside recovery, the first failure ends a step. */
-final class VmHooks implements VmHook {
+/**
+ * Runs a list of hooks as one, in the order that {@link VmHook} states. Outside recovery, the first failure ends a step.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class VmHooks implements VmHook {
     private static final Logger LOG = LoggerFactory.getLogger(VmHooks.class);
 
     private final List<VmHook> forward;
@@ -53,7 +57,7 @@ final class VmHooks implements VmHook {
     }
 
     /** Runs one step of a recovery. After a failure, it logs the error and returns the record unchanged. */
-    static VmRecord attempt(VmRecord vm, BlockingTasks.Work<VmRecord> step) {
+    public static VmRecord attempt(VmRecord vm, BlockingTasks.Work<VmRecord> step) {
         try {
             return step.get();
         } catch (IOException | RuntimeException e) {

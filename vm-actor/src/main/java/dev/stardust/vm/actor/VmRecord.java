@@ -91,8 +91,12 @@ public record VmRecord(
         return new VmRecord(name, spec, epoch, state, reason, "", null, null);
     }
 
-    /** Creates the record of a new VM that is not started. */
-    static VmRecord stopped(ResolvedSpec spec, long epoch, StopCause cause) {
+    /**
+     * Creates the record of a new VM that is not started.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static VmRecord stopped(ResolvedSpec spec, long epoch, StopCause cause) {
         return of(spec.name(), spec, epoch, VmState.STOPPED, "")
                 .withStopCause(cause)
                 .withRestartState(BootId.current(), 0);
@@ -108,12 +112,17 @@ public record VmRecord(
         return in(newState, newReason, ReasonCode.OTHER);
     }
 
-    /** Returns a copy with another state and the same reason. */
-    VmRecord in(VmState newState) {
+    /**
+     * Returns a copy with another state and the same reason.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public VmRecord in(VmState newState) {
         return in(newState, reason, reasonCode);
     }
 
-    VmRecord in(VmState newState, String newReason, ReasonCode newCode) {
+    /** Internal: not part of the supported API. */
+    public VmRecord in(VmState newState, String newReason, ReasonCode newCode) {
         return new VmRecord(
                 name,
                 spec,
@@ -129,7 +138,8 @@ public record VmRecord(
                 newCode);
     }
 
-    VmRecord withSpec(ResolvedSpec newSpec) {
+    /** Internal: not part of the supported API. */
+    public VmRecord withSpec(ResolvedSpec newSpec) {
         return new VmRecord(
                 name,
                 newSpec,
@@ -162,8 +172,12 @@ public record VmRecord(
                 reasonCode);
     }
 
-    /** Returns a copy with another {@code stoppedIn} and restart count. */
-    VmRecord withRestartState(String newStoppedIn, int newRestarts) {
+    /**
+     * Returns a copy with another {@code stoppedIn} and restart count.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public VmRecord withRestartState(String newStoppedIn, int newRestarts) {
         return new VmRecord(
                 name,
                 spec,
@@ -179,8 +193,12 @@ public record VmRecord(
                 reasonCode);
     }
 
-    /** Returns a copy with another stop cause, or with none if {@code cause} is null. */
-    VmRecord withStopCause(StopCause cause) {
+    /**
+     * Returns a copy with another stop cause, or with none if {@code cause} is null.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public VmRecord withStopCause(StopCause cause) {
         return new VmRecord(
                 name,
                 spec,
@@ -201,15 +219,23 @@ public record VmRecord(
         return stopCause != null && stopCause.kind() == kind;
     }
 
-    /** Returns whether the VM was stopped only so that it can leave its host, or for the shutdown of its host. */
-    boolean wasStoppedToLeave() {
+    /**
+     * Returns whether the VM was stopped only so that it can leave its host, or for the shutdown of its host.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public boolean wasStoppedToLeave() {
         return wasStoppedFor(StopCause.Kind.DRAIN)
                 || wasStoppedFor(StopCause.Kind.MOVE)
                 || wasStoppedFor(StopCause.Kind.SHUTDOWN);
     }
 
-    /** Returns the record that a stopped VM has on the target of its move. A stop lasts until this host reboots. */
-    VmRecord movedHere() {
+    /**
+     * Returns the record that a stopped VM has on the target of its move. A stop lasts until this host reboots.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public VmRecord movedHere() {
         return new VmRecord(
                 name,
                 spec,

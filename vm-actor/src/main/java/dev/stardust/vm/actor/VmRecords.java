@@ -14,17 +14,21 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Stores the records of a host's VMs on disk, in one directory per VM that worker processes cannot reach. */
-final class VmRecords {
+/**
+ * Stores the records of a host's VMs on disk, in one directory per VM that worker processes cannot reach.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class VmRecords {
     private static final Logger LOG = LoggerFactory.getLogger(VmRecords.class);
 
     private final Path folder;
 
-    VmRecords(Path folder) {
+    public VmRecords(Path folder) {
         this.folder = folder;
     }
 
-    void save(VmRecord record) throws IOException {
+    public void save(VmRecord record) throws IOException {
         Files.createDirectories(folder.resolve(record.name()));
         if (record.state() == VmState.INCOMING) {
             Files.deleteIfExists(mark(record.name()));
@@ -40,7 +44,7 @@ final class VmRecords {
         return Files.exists(file(vm));
     }
 
-    Optional<VmRecord> find(String vm) throws IOException {
+    public Optional<VmRecord> find(String vm) throws IOException {
         return has(vm)
                 ? Optional.of(SealedJson.read(file(vm), VmRecord.KIND, VmRecord.VERSION, VmRecord.class)
                         .recovered(BootId.current(), Files.exists(mark(vm))))
@@ -48,7 +52,7 @@ final class VmRecords {
     }
 
     /** Returns all records, by VM name. An unreadable record is logged and skipped. */
-    Map<String, VmRecord> all() throws IOException {
+    public Map<String, VmRecord> all() throws IOException {
         Map<String, VmRecord> found = new TreeMap<>();
         for (String vm : names()) {
             try {
@@ -92,7 +96,7 @@ final class VmRecords {
         return folder.resolve(vm).resolve("started");
     }
 
-    Optional<ResolvedSpec> spec(String vm) throws IOException {
+    public Optional<ResolvedSpec> spec(String vm) throws IOException {
         return find(vm).map(VmRecord::spec);
     }
 }

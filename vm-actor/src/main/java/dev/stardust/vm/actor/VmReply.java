@@ -22,8 +22,12 @@ public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSp
         this(vm, code, message, null, null);
     }
 
-    /** Returns this failure with the disks of {@code actual}, as the VM's entry names them. */
-    VmReply withDisksOf(ResolvedSpec actual) {
+    /**
+     * Returns this failure with the disks of {@code actual}, as the VM's entry names them.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public VmReply withDisksOf(ResolvedSpec actual) {
         return new VmReply(vm, code, message, actual.asWanted().disks(), startFailure);
     }
 
@@ -38,8 +42,10 @@ public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSp
     /**
      * Returns the reply to a start that failed. An older leader concludes from any {@code code} but INTERNAL that an
      * existing VM still has its previous spec.
+     *
+     * <p>Internal: not part of the supported API.
      */
-    static VmReply notStarted(String vm, VmEvent.StartFailed start, boolean isNew) {
+    public static VmReply notStarted(String vm, VmEvent.StartFailed start, boolean isNew) {
         ErrorCode kind = start.conflict() ? ErrorCode.CONFLICT : ErrorCode.INTERNAL;
         return new VmReply(vm, isNew ? kind : ErrorCode.INTERNAL, start.reason(), null, kind);
     }

@@ -25,8 +25,12 @@ public enum VmState {
     /** The guest's memory is on disk, and the VM has no machine. It continues when it is needed. */
     SLEEPING;
 
-    /** Returns whether the VM is paused or sleeping. */
-    boolean isSuspended() {
+    /**
+     * Returns whether the VM is paused or sleeping.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public boolean isSuspended() {
         return this == PAUSED || this == SLEEPING;
     }
 
@@ -40,8 +44,12 @@ public enum VmState {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
 
-    /** Returns whether the VM is running or migrating. */
-    boolean isActive() {
+    /**
+     * Returns whether the VM is running or migrating.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public boolean isActive() {
         return this == RUNNING || this == OUTGOING || this == INCOMING;
     }
 }

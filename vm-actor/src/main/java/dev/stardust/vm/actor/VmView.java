@@ -127,8 +127,12 @@ public record VmView(
         this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
     }
 
-    /** Returns the view of a VM whose actor has not reported yet. */
-    static VmView of(VmRecord record) {
+    /**
+     * Returns the view of a VM whose actor has not reported yet.
+     *
+     * <p>Internal: not part of the supported API.
+     */
+    public static VmView of(VmRecord record) {
         return new VmView(
                 record.name(),
                 record.state().label(),
@@ -165,7 +169,8 @@ public record VmView(
         return hypervisor.split("/", 2)[0];
     }
 
-    VmView with(GuestView known) {
+    /** Internal: not part of the supported API. */
+    public VmView with(GuestView known) {
         return copy(known, cpuFeatures);
     }
 

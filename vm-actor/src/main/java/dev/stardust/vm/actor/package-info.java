@@ -1,7 +1,7 @@
 /**
- * Runs the VMs of one host: the host actor, one actor per VM, the messages that they accept, and the VM records. The
- * packages {@code vm.start}, {@code vm.snapshot}, {@code vm.guest} and {@code vm.volume} do the detailed work and never
- * depend on this package.
+ * The messages that a host accepts for its VMs, the VM records, and the services that the VMs of a host share. The
+ * actors and the hooks are in the subpackages, which depend on this package. The packages {@code vm.start},
+ * {@code vm.snapshot}, {@code vm.guest} and {@code vm.volume} do the detailed work and never depend on it.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -10,6 +10,8 @@ import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.hypervisor.machine.KvmSupport;
+import dev.stardust.vm.actor.hook.StandardHooks;
+import dev.stardust.vm.actor.move.MovedData;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.network.HostNetwork;
@@ -40,11 +42,13 @@ class LocalVmHostTest {
                 null,
                 new VmDisks(data, null, null, null, null, new FirstReads(null, null, null, 0, null)),
                 null,
+                null,
                 new HostNetwork(
                         new NetworkSettings("a", data.resolve("network.json"), data, null, "sdbr0", null, false), null),
                 new Hypervisors(KvmSupport.none("unused"), new QemuSupport(false, Accelerator.TCG, "unused")),
                 new SavedBoots(null, false),
-                Runnable::run);
+                Runnable::run,
+                StandardHooks::of);
     }
 
     /** Creates a stopped VM with one file. */

@@ -6,7 +6,7 @@ import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.hypervisor.boot.BootSpec;
-import dev.stardust.vm.actor.PlainFiles;
+import dev.stardust.vm.actor.encryption.PlainFiles;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredFile;

@@ -1,0 +1,230 @@
+package dev.stardust.ops.cli.deploy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.support.Interruption;
+import dev.stardust.ops.cli.support.JobMessagePrinter;
+import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.cli.support.OutputOptions;
+import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.cli.vm.PsCommand;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Operation;
+import java.io.PrintWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Internal: not part of the supported API. */
+@Command(
+        name = "deploy",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Create or update the VMs described in a deployment file or a Compose file.",
+            "When you deploy a file again, VMs that already match it are left alone. Changes of size and devices are applied live where possible. Other VMs are"
+                    + " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
+                    + " happen."
+        },
+        footer = {
+            "stardust deploy shop.yaml",
+            "stardust deploy --build compose.yaml compose.prod.yaml",
+            "stardust deploy --dry-run --prune shop.yaml",
+            "stardust deploy --name staging --port 8080=8081 shop.yaml"
+        })
+public final class DeployCommand implements Callable<Integer> {
+    @Mixin
+    private NodeOptions node;
+
+    @Mixin
+    private OutputOptions output;
+
+    @Mixin
+    private FileOptions options;
+
+    @Mixin
+    private OverrideOptions overrides;
+
+    @Option(
+            names = "--plan",
+            paramLabel = "ID",
+            description = "Apply a plan saved by 'stardust plan' instead of a file. Nothing is changed if the plan is"
+                    + " out of date.")
+    private String planned;
+
+    @Option(names = "--dry-run", description = "Show what would happen to each VM, and change nothing.")
+    private boolean dryRun;
+
+    @Option(
+            names = {"-d", "--detach"},
+            description = "Return once the cluster has accepted the deployment, without waiting for the VMs to start.")
+    private boolean detach;
+
+    @Mixin
+    private DeployFiles files;
+
+    @Option(names = "--build", description = "Build the images of a Compose file again, even if the cluster has them.")
+    private boolean rebuilds;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public Integer call() {
+        if (planned != null
+                && (files.isGiven()
+                        || dryRun
+                        || rebuilds
+                        || overrides.isGiven()
+                        || !options.query().isEmpty())) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "deploy needs either a FILE, or --plan ID without --dry-run, --prune, --fresh-disk, --name and --port");
+        }
+        DeployFiles.Source source = planned == null ? files.read(overrides.name()) : null;
+        if (rebuilds && (dryRun || source.compose() == null)) {
+            throw new CliException(CliException.USAGE, "--build applies only to a Compose file, and not to --dry-run");
+        }
+        ApiClient client = node.client();
+        if (planned != null) {
+            return follow(client, client.tree(Deployments.APPLY, null, "", planned));
+        }
+        String query = overrides.addedTo(options.query(), client, source);
+        if (source.compose() != null) {
+            new ComposeSetup(
+                            client,
+                            source.compose(),
+                            dryRun ? ComposeSetup.Mode.PREVIEW : ComposeSetup.Mode.DEPLOY,
+                            rebuilds)
+                    .run();
+        }
+        Plan plan = ApiClient.read(upload(client, source, Deployments.PLAN, query), Plan.class);
+        PrintWriter out = spec.commandLine().getOut();
+        if (dryRun) {
+            output.print(out, plan, o -> changes(plan).print(o));
+            printLimits(spec.commandLine().getErr(), source);
+            return 0;
+        }
+        PrintWriter err = spec.commandLine().getErr();
+        plan.changes().forEach(change -> announce(err, change));
+        err.flush();
+        return follow(client, upload(client, source, Deployments.DEPLOY, query));
+    }
+
+    /** Waits for the deployment. With --detach, waits only until the job reports its planned changes or fails. */
+    private int follow(ApiClient client, JsonNode job) {
+        PrintWriter out = spec.commandLine().getOut();
+        Plan result = ApiClient.read(
+                Interruption.noting(
+                        "the deployment continues in the background: check its progress with 'stardust ps'",
+                        () -> Jobs.await(
+                                client,
+                                job,
+                                "deploy",
+                                new JobMessagePrinter(spec.commandLine().getErr()),
+                                state -> detach && state.path("result").has("changes"))),
+                Plan.class);
+        output.print(out, result, o -> (detach ? changes(result) : PsCommand.table(result.vms())).print(o));
+        return 0;
+    }
+
+    /** Prints which services of a Compose project cannot migrate or fail over. */
+    static void printLimits(PrintWriter out, DeployFiles.Source source) {
+        if (source.compose() != null) {
+            source.compose().limits().forEach(limit -> out.println(Printable.of(limit)));
+            out.flush();
+        }
+    }
+
+    static TextTable changes(Plan plan) {
+        TextTable table = new TextTable("NAME", "CHANGE", "HOST", "WHAT");
+        plan.changes().forEach(change -> table.row(change.vm(), change.change(), change.host(), what(change)));
+        return table;
+    }
+
+    private static String what(Change change) {
+        List<String> differences = new ArrayList<>();
+        change.differences().forEach(field -> differences.add(annotated(change, field)));
+        if (change.needsRestart() != null) {
+            change.needsRestart().keySet().stream()
+                    .filter(field -> !change.differences().contains(field))
+                    .forEach(field -> differences.add(annotated(change, field)));
+        }
+        if (change.drift() != null) {
+            change.drift().stream()
+                    .filter(field -> !change.differences().contains(field))
+                    .forEach(field -> differences.add(field + " (drift; kept)"));
+        }
+        if (change.freshDisk()) {
+            differences.add("fresh disk");
+        }
+        if (change.olderImage()) {
+            differences.add("older image");
+        }
+        return change.change().equals("gone") ? "left unchanged" : String.join(", ", differences);
+    }
+
+    private static String annotated(Change change, String field) {
+        List<String> notes = new ArrayList<>();
+        if (change.drift() != null && change.drift().contains(field)) {
+            notes.add("drift");
+        }
+        if (change.needsRestart() != null && !change.needsRestart().isEmpty()) {
+            String reason = change.needsRestart().get(field);
+            notes.add(reason == null ? "live" : "restart: " + reason);
+        }
+        return notes.isEmpty() ? field : field + " (" + String.join("; ", notes) + ")";
+    }
+
+    /** Warns about a change that affects an existing VM. */
+    private static void announce(PrintWriter err, Change change) {
+        String vm = change.vm();
+        if (change.olderImage()) {
+            err.println("the image of " + vm + " has changed, but " + vm + " keeps its current disk: '--fresh-disk "
+                    + vm + "' switches to the new image and discards the data that the VM wrote");
+        }
+        switch (change.change()) {
+            case "live" ->
+                err.println("updating " + vm + " without a restart (changed: " + String.join(", ", change.differences())
+                        + ")");
+            case "restart" ->
+                err.println("restarting " + vm
+                        + (change.differences().isEmpty()
+                                ? ""
+                                : " (changed: " + String.join(", ", change.differences()) + ")")
+                        + (change.freshDisk()
+                                ? " with a fresh disk; the data on its old disk is lost"
+                                : "; it keeps its disk"));
+            case "gone" ->
+                err.println(
+                        vm + " is no longer in the file and is left unchanged: stop it with --prune, or remove it with"
+                                + " 'stardust rm " + vm + "'");
+            case "stop" ->
+                err.println(
+                        "stopping " + vm + ", which is no longer in the file: remove it with 'stardust rm " + vm + "'");
+            default -> {}
+        }
+    }
+
+    /** Posts a deployment file and returns the response; see {@link ApiClient#tree}. */
+    static JsonNode upload(ApiClient client, DeployFiles.Source source, Operation<String, ?> operation, String query) {
+        return client.postText(
+                operation.path() + (query.isEmpty() ? "" : "?" + query),
+                source.text(),
+                Map.of(
+                        "Content-Type",
+                        "application/yaml",
+                        "X-File-Name",
+                        ApiClient.escape(source.name().toString())));
+    }
+}

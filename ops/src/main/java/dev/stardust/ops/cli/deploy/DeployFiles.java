@@ -1,0 +1,149 @@
+package dev.stardust.ops.cli.deploy;
+
+import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.TextFiles;
+import dev.stardust.ops.compose.ComposeOptions;
+import dev.stardust.ops.compose.Translation;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The files of {@code deploy}, {@code plan}, {@code validate} and {@code convert}: one deployment file, or a Compose project. */
+final class DeployFiles {
+    private static final List<String> USUAL =
+            List.of("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml");
+
+    @Parameters(
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
+            arity = "0..*",
+            description =
+                    "Deployment file, - for standard input, or Compose files, of which later ones override earlier ones (default: compose.yaml or docker-compose.yml, with its override file).")
+    private List<Path> named = List.of();
+
+    @Option(
+            names = {"-f", "--file"},
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
+            description = "Read this file, like an argument. Repeatable.")
+    private List<Path> given = List.of();
+
+    @Option(
+            names = "--profile",
+            paramLabel = "NAME",
+            description = "Include the Compose services of this profile. Repeatable.")
+    private List<String> profiles = List.of();
+
+    @Option(
+            names = "--env-file",
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
+            description = "Read the variables of a Compose file from FILE (default: .env). Repeatable.")
+    private List<Path> envFiles = List.of();
+
+    @Option(
+            names = "--runtime",
+            paramLabel = "vm|container",
+            description = "Run the services of a Compose file as VMs or as containers (default: vm).")
+    private String runtime;
+
+    /**
+     * What was read.
+     *
+     * @param file the first file, as the user typed it
+     * @param compose null for a deployment file
+     */
+    record Source(Path file, String original, Translation compose) {
+        String text() {
+            return compose == null ? original : compose.text();
+        }
+
+        /** A node takes a name that ends in .json for JSON, but a translation is YAML. */
+        Path name() {
+            return compose != null && file.toString().endsWith(".json") ? Path.of(file + ".yaml") : file;
+        }
+    }
+
+    boolean isGiven() {
+        return !named.isEmpty() || !given.isEmpty() || hasComposeOptions();
+    }
+
+    private boolean hasComposeOptions() {
+        return !profiles.isEmpty() || !envFiles.isEmpty() || runtime != null;
+    }
+
+    /**
+     * Reads the files, and prints the warnings of a Compose project.
+     *
+     * @param name the value of {@code --name}, or null
+     */
+    Source read(String name) {
+        if (runtime != null && !runtime.matches("vm|container")) {
+            throw new CliException(CliException.USAGE, "--runtime must be vm or container, not '" + runtime + "'");
+        }
+        CliContext context = CliContext.current();
+        List<Path> typed = Stream.concat(given.stream(), named.stream()).toList();
+        List<Path> files = typed.isEmpty() ? find(context) : typed;
+        Path first = files.get(0);
+        String text = TextFiles.read(first);
+        if (!Translation.isCompose(first.toString(), text)) {
+            if (files.size() > 1 || hasComposeOptions() || typed.isEmpty()) {
+                throw new CliException(
+                        CliException.USAGE,
+                        first + " is not a Compose file, because it has no 'services'. "
+                                + (typed.isEmpty()
+                                        ? "Pass a deployment file as an argument"
+                                        : "Several files, --profile, --env-file and --runtime apply only to Compose files"));
+            }
+            return new Source(first, text, null);
+        }
+        if (!first.toString().equals("-")) {
+            context.requirePlainJvm(); // Builders and credential helpers need the caller's process.
+        }
+        Translation compose = Translation.of(new ComposeOptions(
+                files,
+                context.path(""),
+                context.environment(),
+                envFiles,
+                profiles,
+                name,
+                "container".equals(runtime),
+                file -> file.equals(first) ? text : TextFiles.read(file),
+                false));
+        compose.warnings().forEach(warning -> context.err().println("warning: " + Printable.of(warning)));
+        return new Source(first, text, compose);
+    }
+
+    /** Looks where Compose does: at COMPOSE_FILE, and then in the working directory and its parents. */
+    private static List<Path> find(CliContext context) {
+        String listed = context.variable("COMPOSE_FILE");
+        if (listed != null && !listed.isEmpty()) {
+            return Stream.of(listed.split(":", -1)).map(Path::of).toList();
+        }
+        Path here = context.path("").toAbsolutePath().normalize();
+        for (Path directory = here; directory != null; directory = directory.getParent()) {
+            Optional<Path> main = USUAL.stream()
+                    .map(directory::resolve)
+                    .filter(Files::isRegularFile)
+                    .findFirst();
+            if (main.isPresent()) {
+                Stream<Path> override = USUAL.stream()
+                        .map(name -> main.get().resolveSibling(name.replace(".", ".override.")))
+                        .filter(Files::isRegularFile)
+                        .limit(1);
+                return Stream.concat(main.stream(), override)
+                        .map(here::relativize)
+                        .toList();
+            }
+        }
+        throw new CliException(
+                CliException.USAGE,
+                "there is no compose.yaml or docker-compose.yml in this directory or above it: name a FILE");
+    }
+}

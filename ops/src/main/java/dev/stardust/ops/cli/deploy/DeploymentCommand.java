@@ -1,0 +1,330 @@
+package dev.stardust.ops.cli.deploy;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.support.JobMessagePrinter;
+import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.ResultCommand;
+import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.cli.vm.PsCommand;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Deployments.Details;
+import dev.stardust.ops.resource.Deployments.Limits;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.Summary;
+import dev.stardust.ops.resource.Deployments.Version;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Operation;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Internal: not part of the supported API. */
+@Command(
+        name = "deployment",
+        mixinStandardHelpOptions = true,
+        description = "List, scale, stop, roll back and remove deployments.",
+        footer = "stardust deployment ls",
+        subcommands = {
+            DeploymentCommand.Ls.class,
+            DeploymentCommand.Inspect.class,
+            DeploymentCommand.History.class,
+            DeploymentCommand.Scale.class,
+            DeploymentCommand.Promote.class,
+            DeploymentCommand.Rollback.class,
+            DeploymentCommand.Stop.class,
+            DeploymentCommand.Start.class,
+            DeploymentCommand.Quota.class,
+            DeploymentCommand.Remove.class
+        })
+public final class DeploymentCommand {
+    /** Base class for commands that act on one deployment. */
+    abstract static class SingleDeploymentCommand<A> extends ResultCommand<A> {
+        @Parameters(index = "0", paramLabel = "DEPLOYMENT", description = "Name of the deployment.")
+        String name;
+    }
+
+    @Command(
+            name = "ls",
+            aliases = "list",
+            mixinStandardHelpOptions = true,
+            description = "List deployments.",
+            footer = "stardust deployment ls")
+    static final class Ls extends ResultCommand<Summary[]> {
+        @Override
+        protected Summary[] fetch(ApiClient client) {
+            return client.ask(Deployments.LIST, null);
+        }
+
+        @Override
+        protected void show(PrintWriter out, Summary[] all) {
+            TextTable table = new TextTable("NAME", "RUNNING", "MEMORY", "REVISION", "SURPLUS", "UP-TO-DATE", "STATUS");
+            for (Summary one : all) {
+                int wanted = Objects.requireNonNullElse(one.wanted(), one.vms());
+                table.row(
+                        one.name(),
+                        one.running() + " of " + wanted,
+                        one.memoryMib() + " MiB",
+                        one.revision() == 0 ? "" : one.revision(),
+                        one.vms() > wanted ? one.vms() - wanted : "",
+                        one.upToDate() == null ? "" : one.upToDate() + " of " + wanted,
+                        Objects.requireNonNullElse(one.status(), ""));
+            }
+            table.print(out);
+        }
+    }
+
+    @Command(
+            name = "inspect",
+            mixinStandardHelpOptions = true,
+            description = "Show a deployment's VMs, their revisions and its file.",
+            footer = "stardust deployment inspect shop")
+    static final class Inspect extends SingleDeploymentCommand<Details> {
+        @Override
+        protected Details fetch(ApiClient client) {
+            return client.ask(Deployments.GET, null, name);
+        }
+
+        @Override
+        protected void show(PrintWriter out, Details details) {
+            PsCommand.table(details.vms()).print(out);
+            out.println();
+            if (details.summary() != null) {
+                showRevisions(out, details);
+            }
+            out.println("# quota: " + Quota.words(details.quota()));
+            details.history().stream().reduce((earlier, later) -> later).ifPresent(file -> {
+                out.println("# revision " + file.revision()
+                        + (file.counts().isEmpty() ? "" : ", scaled to " + file.counts())
+                        + (file.options() == null ? "" : ", deployed with " + Printable.of(file.options())));
+                Objects.requireNonNullElse(file.text(), "# the file was too large to be stored")
+                        .lines()
+                        .map(Printable::of)
+                        .forEach(out::println);
+            });
+        }
+
+        private static void showRevisions(PrintWriter out, Details details) {
+            TextTable table = new TextTable("NAME", "REVISION", "STATUS", "NEXT BOOT CHANGES");
+            details.members()
+                    .forEach(member -> table.row(
+                            member.vm(),
+                            member.revision() == null ? "unknown" : member.revision(),
+                            member.state(),
+                            String.join(", ", member.differences())));
+            table.print(out);
+            out.println();
+            Summary summary = details.summary();
+            out.println("# up to date: " + summary.upToDate() + " of "
+                    + Objects.requireNonNullElse(summary.wanted(), summary.vms()));
+            if (summary.status() != null) {
+                out.println("# status: " + summary.status()
+                        + (details.failure() == null ? "" : ": " + Printable.of(details.failure())));
+            }
+        }
+    }
+
+    @Command(
+            name = "history",
+            mixinStandardHelpOptions = true,
+            description = {
+                "List the last ten revisions of a deployment.",
+                "With -o json, the output includes the deployment file of each revision."
+            },
+            footer = "stardust deployment history shop")
+    static final class History extends SingleDeploymentCommand<List<Version>> {
+        @Override
+        protected List<Version> fetch(ApiClient client) {
+            return client.ask(Deployments.GET, null, name).history();
+        }
+
+        @Override
+        protected void show(PrintWriter out, List<Version> history) {
+            TextTable table = new TextTable("REVISION", "MADE", "BY");
+            history.forEach(file -> table.row(file.revision(), file.made(), Printable.of(file.note())));
+            table.print(out);
+        }
+    }
+
+    /** Base class for commands that redeploy and follow the resulting job. */
+    abstract static class Deploying extends SingleDeploymentCommand<Plan> {
+        @Spec
+        private CommandSpec command;
+
+        <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body) {
+            return ApiClient.read(
+                    Jobs.await(
+                            client,
+                            client.tree(operation, body, "", name),
+                            "",
+                            new JobMessagePrinter(command.commandLine().getErr())),
+                    Plan.class);
+        }
+
+        @Override
+        protected void show(PrintWriter out, Plan plan) {
+            PsCommand.table(plan.vms()).print(out);
+        }
+    }
+
+    @Command(
+            name = "scale",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Change the number of VMs in a deployment.",
+                "The new counts apply until the file is deployed again. Surplus VMs are stopped and keep"
+                        + " their disks."
+            },
+            footer = "stardust deployment scale shop front=5")
+    static final class Scale extends Deploying {
+        @Parameters(
+                index = "1..*",
+                arity = "1..*",
+                paramLabel = "ENTRY=COUNT",
+                description = "Name of an entry under 'vms' in the deployment file, and its new number of VMs.")
+        private Map<String, Integer> counts;
+
+        @Override
+        protected Plan fetch(ApiClient client) {
+            return follow(client, Deployments.SCALE, new Deployments.Scale(counts));
+        }
+    }
+
+    @Command(
+            name = "rollback",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Roll a deployment back to an earlier revision.",
+                "VMs that are not part of that revision are stopped. Without a revision, an update that is held after its canaries is undone."
+            },
+            footer = {"stardust deployment rollback shop", "stardust deployment rollback shop 3"})
+    static final class Rollback extends Deploying {
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "REVISION",
+                description = "Revision number from 'stardust deployment history' (default: the previous revision).")
+        private Integer revision;
+
+        @Override
+        protected Plan fetch(ApiClient client) {
+            return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision));
+        }
+    }
+
+    @Command(
+            name = "promote",
+            mixinStandardHelpOptions = true,
+            description = "Continue an update that is held after its canaries.",
+            footer = "stardust deployment promote shop")
+    static final class Promote extends Deploying {
+        @Override
+        protected Plan fetch(ApiClient client) {
+            return follow(client, Deployments.PROMOTE, null);
+        }
+    }
+
+    @Command(
+            name = "stop",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Stop all VMs of a deployment.",
+                "Each VM stops before the VMs that it depends on, and keeps its disks."
+            },
+            footer = "stardust deployment stop shop")
+    static final class Stop extends Deploying {
+        @Override
+        protected Plan fetch(ApiClient client) {
+            return follow(client, Deployments.STOP, null);
+        }
+    }
+
+    @Command(
+            name = "start",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Start all VMs of a deployment.",
+                "The VMs start in the order of their dependencies, and jobs run again."
+            },
+            footer = "stardust deployment start shop")
+    static final class Start extends Deploying {
+        @Override
+        protected Plan fetch(ApiClient client) {
+            return follow(client, Deployments.START, null);
+        }
+    }
+
+    @Command(
+            name = "quota",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Show or set a deployment's limits on VMs and memory.",
+                "You can set a quota before the deployment exists."
+            },
+            footer = "stardust deployment quota shop --vms 10 --memory 8GiB")
+    static final class Quota extends SingleDeploymentCommand<Limits> {
+        @Option(names = "--vms", paramLabel = "N", description = "Limit the number of VMs. 0 removes the limit.")
+        private Integer vms;
+
+        @Option(
+                names = "--memory",
+                paramLabel = "SIZE",
+                description = "Limit the total memory of the VMs, such as 8GiB. 0 removes the limit.")
+        private String memory;
+
+        @Override
+        protected Limits fetch(ApiClient client) {
+            return client.ask(Deployments.QUOTA, new Limits(vms, memory == null ? null : mib()), name);
+        }
+
+        private long mib() {
+            if (!memory.matches("0|[1-9][0-9]{0,8}[MGT]iB")) {
+                throw new CliException(
+                        CliException.USAGE, "--memory must be a size like 512MiB or 8GiB, or 0, not '" + memory + "'");
+            }
+            return memory.equals("0")
+                    ? 0
+                    : Long.parseLong(memory.replaceAll("\\D", ""))
+                            << (10 * "MGT".indexOf(memory.charAt(memory.length() - 3)));
+        }
+
+        static String words(Limits limits) {
+            return (limits.vms() == 0 ? "unlimited" : "at most " + limits.vms()) + " VMs, "
+                    + (limits.memoryMib() == 0 ? "unlimited memory" : "at most " + limits.memoryMib() + " MiB");
+        }
+
+        @Override
+        protected void show(PrintWriter out, Limits limits) {
+            out.println(words(limits));
+        }
+    }
+
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = {"Remove a deployment with its VMs, their disks and its history.", "Volumes are kept."},
+            footer = "stardust deployment rm --force shop")
+    static final class Remove extends SingleDeploymentCommand<Named> {
+        @Option(
+                names = {"-f", "--force"},
+                description = "Also remove VMs that are running or whose host is lost.")
+        private boolean force;
+
+        @Override
+        protected Named fetch(ApiClient client) {
+            return Jobs.result(client, Deployments.REMOVE, null, "force=" + force, name);
+        }
+
+        @Override
+        protected void show(PrintWriter out, Named gone) {
+            out.println(gone.name());
+        }
+    }
+}

@@ -1,0 +1,31 @@
+package dev.stardust.ops.cli.deploy;
+
+import dev.stardust.ops.cli.ApiClient;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/** Options of {@code deploy} and {@code plan} that control what happens to existing VMs. */
+final class FileOptions {
+    @Option(
+            names = "--prune",
+            description = "Stop the deployment's VMs that are no longer in the file. Their disks are kept.")
+    private boolean prune;
+
+    @Option(
+            names = "--fresh-disk",
+            paramLabel = "VM",
+            split = ",",
+            description = "Recreate this VM's disks from their images. All data that the VM wrote to them is lost."
+                    + " Repeatable.")
+    private List<String> freshDisks = List.of();
+
+    String query() {
+        List<String> options = new ArrayList<>();
+        if (prune) {
+            options.add("prune=true");
+        }
+        freshDisks.forEach(vm -> options.add("fresh-disk=" + ApiClient.escape(vm)));
+        return String.join("&", options);
+    }
+}

@@ -1,0 +1,47 @@
+package dev.stardust.ops.cli.deploy;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.network.NetworkCommand;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import picocli.CommandLine.Option;
+
+/** Options of {@code deploy}, {@code plan} and {@code validate} that replace values of the deployment file. */
+final class OverrideOptions {
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description =
+                    "Name the deployment (default: the name in the file). If the file has 'prefix: true', another name gives a second copy with its own VMs, networks and volumes.")
+    private String name;
+
+    @Option(
+            names = "--port",
+            paramLabel = "FILE_PORT=PORT",
+            description = "Publish PORT instead of the host port FILE_PORT of the file, such as 8080=8081. Repeatable.")
+    private List<String> ports = List.of();
+
+    /** Returns null if the option is not given. */
+    String name() {
+        return name;
+    }
+
+    boolean isGiven() {
+        return name != null || !ports.isEmpty();
+    }
+
+    /** Appends these options to a query. An older node is refused, because it would change the original deployment. A translation has the name already. */
+    String addedTo(String query, ApiClient client, DeployFiles.Source source) {
+        if (isGiven()) {
+            NetworkCommand.requireSupport(client, "--name and --port");
+        }
+        return Stream.of(
+                        Stream.of(query).filter(given -> !given.isEmpty()),
+                        Stream.ofNullable(source.compose() == null ? name : null)
+                                .map(given -> "name=" + ApiClient.escape(given)),
+                        ports.stream().map(port -> "port=" + ApiClient.escape(port)))
+                .flatMap(parameters -> parameters)
+                .collect(Collectors.joining("&"));
+    }
+}

@@ -1,0 +1,74 @@
+package dev.stardust.ops.cli.image;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.ByteProgress;
+import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.cli.support.OutputFile;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Uploads;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "save",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Save an image to a tar archive.",
+            "'stardust image load', Docker and Podman can load the archive."
+        },
+        footer = "stardust image save -o app.tar app")
+final class ImageSaveCommand implements Callable<Integer> {
+    @Mixin
+    private NodeOptions node;
+
+    @Option(
+            names = {"-o", "--output"},
+            paramLabel = "FILE",
+            description = "Write the archive to this file (default: standard output).")
+    private Path file;
+
+    @Parameters(paramLabel = "IMAGE", description = "Name of the image in the cluster.")
+    private String image;
+
+    @Override
+    public Integer call() throws IOException {
+        if (file == null && Terminal.isTerminal(1)) {
+            throw new CliException(
+                    CliException.USAGE, "refusing to write an image to a terminal: use -o FILE or redirect the output");
+        }
+        ApiClient client = node.client();
+        Images.Archive archive = Jobs.run(client, Images.ARCHIVE, null, image, state -> {}, image);
+        try {
+            if (file == null) {
+                download(client, archive, CliContext.current().rawOut());
+            } else {
+                OutputFile.write(file, out -> download(client, archive, out));
+            }
+        } finally {
+            client.ask(Uploads.REMOVE, null, archive.upload());
+        }
+        return 0;
+    }
+
+    private void download(ApiClient client, Images.Archive archive, OutputStream out) throws IOException {
+        try (ByteProgress bar = ByteProgress.of(image)) {
+            for (long at = 0; at < archive.sizeBytes(); ) {
+                byte[] part = client.askWith("offset=" + at, Uploads.GET, null, archive.upload())
+                        .data();
+                out.write(part);
+                at += part.length;
+                bar.to(at, archive.sizeBytes());
+            }
+        }
+    }
+}

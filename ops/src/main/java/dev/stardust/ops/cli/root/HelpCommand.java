@@ -1,0 +1,43 @@
+package dev.stardust.ops.cli.root;
+
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.ShortForms;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Unlike picocli's own help command, this one follows nested commands and short forms. */
+@Command(
+        name = "help",
+        mixinStandardHelpOptions = true,
+        description = "Show the help of a command.",
+        footer = "stardust help volume create")
+final class HelpCommand implements Callable<Integer> {
+    @Parameters(
+            paramLabel = "COMMAND",
+            arity = "0..*",
+            description = "Command to describe, such as 'volume create' (default: list all commands).")
+    private List<String> names = List.of();
+
+    @Spec
+    private CommandSpec spec;
+
+    @Override
+    public Integer call() {
+        CommandLine command = spec.parent().commandLine();
+        for (String name : ShortForms.spelledOut(names.toArray(String[]::new))) {
+            CommandLine subcommand = command.getSubcommands().get(name);
+            if (subcommand == null) {
+                throw new CliException(
+                        CliException.USAGE, Suggestions.unknownCommand(command, String.join(" ", names), name));
+            }
+            command = subcommand;
+        }
+        command.usage(spec.commandLine().getOut());
+        return 0;
+    }
+}

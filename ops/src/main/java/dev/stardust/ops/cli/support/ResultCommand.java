@@ -1,0 +1,64 @@
+package dev.stardust.ops.cli.support;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.cli.ApiClient;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+
+/**
+ * Base class for commands that get one result, usually from a node, and print it in the chosen output format.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param <A> the type of the result
+ */
+public abstract class ResultCommand<A> implements Callable<Integer> {
+    @Mixin
+    private NodeOptions node;
+
+    @Mixin
+    private OutputOptions output;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Mixin
+    protected NameLoop loop;
+
+    protected abstract A fetch(ApiClient client);
+
+    /** Returns the result if it can be computed without a node, else null. */
+    protected A fetchLocally() throws IOException {
+        return null;
+    }
+
+    protected ApiClient connect(NodeOptions options) throws IOException {
+        return options.client();
+    }
+
+    /** Prints the result in the default, human-readable format. */
+    protected abstract void show(PrintWriter out, A answer);
+
+    @Override
+    public final Integer call() throws IOException {
+        A here = fetchLocally();
+        A answer = here != null ? here : fetch(connect(node));
+        if (loop.allFailed()) {
+            return loop.exitCode();
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        output.print(out, answer, table -> {
+            JsonNode items = output.quiet() ? ApiClient.JSON.valueToTree(answer) : null;
+            if (items != null && items.isArray()) {
+                items.forEach(item -> table.println(item.path("name").asText()));
+            } else {
+                show(table, answer);
+            }
+        });
+        return loop.exitCode();
+    }
+}

@@ -1,0 +1,99 @@
+package dev.stardust.ops.cli.vm;
+
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.resource.FileMark;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.resource.Vms;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Pins a VM that mounts a host directory to the machine on which the CLI runs.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class HostDirectoryPlacement {
+
+    private HostDirectoryPlacement() {}
+
+    /**
+     * If the VM mounts a host directory, sets its host to that of the connected node.
+     *
+     * @param vm the API request for the VM
+     * @throws CliException if the node is on another machine, or if another host was requested
+     */
+    public static void choose(ApiClient client, Map<String, Object> vm) {
+        Object folder = ((List<?>) vm.getOrDefault("volumes", List.of()))
+                .stream()
+                        .map(volume -> ((Map<?, ?>) volume).get("folder"))
+                        .filter(found -> found != null)
+                        .findFirst()
+                        .orElse(null);
+        if (folder == null) {
+            return;
+        }
+        String here = localHost(client, folder);
+        Object wanted = vm.putIfAbsent("host", here);
+        if (wanted != null && !wanted.equals(here)) {
+            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host");
+        }
+    }
+
+    /** Checks that an existing VM is on the host of the connected node, and that this node sees the directory. */
+    static void requireOnHostOf(ApiClient client, Object folder, String vm) {
+        String host = client.tree(Vms.GET, null, "", vm).path("host").asText();
+        if (!host.equals(localHost(client, folder))) {
+            throw refused(folder, "VM " + vm + " is on " + host + ". Run this command on that host");
+        }
+    }
+
+    /** Returns the name of the connected node's host, which must have the directory. */
+    public static String localHost(ApiClient client, Object folder) {
+        if (!isHere(client, Path.of(folder.toString()))) {
+            throw refused(
+                    folder,
+                    "the node at " + client.address()
+                            + " runs on another machine or may not read it. Run this command on the node's host");
+        }
+        return client.ask(Nodes.SELF, null).name();
+    }
+
+    private static CliException refused(Object folder, String why) {
+        return new CliException(
+                CliException.REFUSED,
+                "cannot share the directory " + folder + ": it is on this machine, but " + why
+                        + ", or use a volume ('-v NAME:/path') and 'stardust cp'");
+    }
+
+    /**
+     * Checks whether the node sees the same directory. Addresses cannot show that: a tunnel makes a remote node look
+     * local.
+     */
+    private static boolean isHere(ApiClient client, Path folder) {
+        try {
+            return RetryPolicy.IMMEDIATE.await(() -> {
+                Uploads.State found = client.ask(
+                        Uploads.BEGIN,
+                        new Uploads.File(
+                                Uploads.File.SHARED_DIRECTORY, folder.toString(), FileMark.of(folder), null, 0));
+                if (found.upload() == null) {
+                    return true;
+                }
+                client.ask(Uploads.REMOVE, null, found.upload()); // Retry: the directory may have just been modified.
+                return false;
+            });
+        } catch (NoSuchFileException e) {
+            throw new CliException(
+                    CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");
+        } catch (IOException e) {
+            throw new CliException(
+                    CliException.NOT_FOUND, "cannot read the directory " + folder + ": " + e.getMessage());
+        }
+    }
+}

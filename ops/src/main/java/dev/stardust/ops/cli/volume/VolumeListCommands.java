@@ -1,0 +1,286 @@
+package dev.stardust.ops.cli.volume;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.chunk.offline.VolumeInfo;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.support.Bytes;
+import dev.stardust.ops.cli.support.ResultCommand;
+import dev.stardust.ops.cli.support.StoreOption;
+import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Volumes;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.StringJoiner;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The {@code volume create}, {@code ls}, {@code inspect} and {@code rm} commands, for the cluster or a local chunk
+ * store.
+ */
+final class VolumeListCommands {
+    private static final long BYTES_PER_MIB = 1 << 20;
+
+    private VolumeListCommands() {}
+
+    /** Formats a size for the API, rounded up to whole MiB. */
+    static String inMib(long sizeBytes) {
+        if (sizeBytes < BYTES_PER_MIB) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "a cluster volume must be at least 16MiB: write the size with a unit, like 512M or 10G");
+        }
+        return ((sizeBytes - 1) / BYTES_PER_MIB + 1) + "MiB";
+    }
+
+    /** Base class for commands that use a local chunk store if one is given, else the cluster. */
+    abstract static class StoreOrClusterCommand extends ResultCommand<JsonNode> {
+        @Mixin
+        private StoreOption store;
+
+        /** Runs the command on a local store and returns the result to print. */
+        abstract JsonNode here(LocalStore local) throws IOException;
+
+        @Override
+        protected final JsonNode fetchLocally() throws IOException {
+            if (!store.isGiven()) {
+                return null;
+            }
+            try (LocalStore local = store.open()) {
+                return here(local);
+            }
+        }
+    }
+
+    @Command(
+            name = "create",
+            mixinStandardHelpOptions = true,
+            description = {"Create a volume.", "Only written data uses space, whatever the volume's size."},
+            footer = "stardust volume create data --size 20GiB")
+    static final class Create extends StoreOrClusterCommand {
+        @Parameters(paramLabel = "NAME", description = "Name of the new volume.")
+        private String name;
+
+        @Option(
+                names = "--size",
+                paramLabel = "SIZE",
+                converter = Bytes.class,
+                description = "Set the volume's size, such as 20GiB (default: 10GiB; with --store, either --size or"
+                        + " --image is required).")
+        private Long sizeBytes;
+
+        @Option(
+                names = "--image",
+                paramLabel = "IMAGE",
+                description = "With --store, start the volume with the contents of this image.")
+        private String image;
+
+        @Option(
+                names = "--host",
+                paramLabel = "HOST",
+                description = "Create the volume on this host (default: the host of the node you connect to). Not with"
+                        + " --store.")
+        private String host;
+
+        @Option(
+                names = "--durability",
+                paramLabel = "local|replicated",
+                description = "Keep flushed writes on one host, or also on others (default: local). Not with --store.")
+        private String durability;
+
+        @Override
+        JsonNode here(LocalStore local) throws IOException {
+            StoreOrClusterAction.requireCluster(durability != null, "--durability");
+            if ((sizeBytes == null) == (image == null)) {
+                throw new CliException(CliException.USAGE, "with --store, specify either --size or --image");
+            }
+            if (image != null) {
+                local.volumes().createFrom(name, local.image(image));
+            } else {
+                local.volumes().create(name, sizeBytes);
+            }
+            return ApiClient.JSON.valueToTree(local.volumes().info(name));
+        }
+
+        @Override
+        protected JsonNode fetch(ApiClient client) {
+            if (image != null) {
+                throw new CliException(CliException.USAGE, "--image requires --store");
+            }
+            Volumes.Create volume =
+                    new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host, durability);
+            JsonNode created = client.tree(Volumes.CREATE, volume, "");
+            if (durability != null && !created.has("durability")) {
+                client.ask(Volumes.REMOVE, null, name);
+                throw new CliException(
+                        CliException.REFUSED,
+                        "cannot create volume " + name + ": the node at " + client.address()
+                                + " is too old for --durability. Upgrade the node, or omit the option");
+            }
+            return created;
+        }
+
+        @Override
+        protected void show(PrintWriter out, JsonNode volume) {
+            out.println(volume.path("name").asText());
+        }
+    }
+
+    @Command(
+            name = "ls",
+            mixinStandardHelpOptions = true,
+            description = {
+                "List volumes.",
+                "For cluster volumes, this shows the VMs that use them. With --store, it shows how much"
+                        + " data each volume has written."
+            },
+            footer = "stardust volume ls")
+    static final class Ls extends StoreOrClusterCommand {
+        @Option(names = "--snapshots", description = "List volume snapshots instead of volumes.")
+        private boolean snapshots;
+
+        @Override
+        JsonNode here(LocalStore local) throws IOException {
+            StoreOrClusterAction.requireCluster(snapshots, "--snapshots");
+            ArrayNode all = ApiClient.JSON.createArrayNode();
+            for (String name : local.volumes().names()) {
+                VolumeInfo info = local.volumes().info(name);
+                all.add(ApiClient.JSON.<JsonNode>valueToTree(info));
+            }
+            return all;
+        }
+
+        @Override
+        protected JsonNode fetch(ApiClient client) {
+            return snapshots ? client.tree(Volumes.SNAPSHOTS, null, "") : client.tree(Volumes.LIST, null, "");
+        }
+
+        @Override
+        protected void show(PrintWriter out, JsonNode volumes) {
+            // Only volumes of a local store have layers.
+            if (volumes.path(0).has("layers")) {
+                showStore(out, volumes);
+            } else if (snapshots) {
+                showSnapshots(out, volumes);
+            } else {
+                showCluster(out, volumes);
+            }
+        }
+
+        private static void showSnapshots(PrintWriter out, JsonNode all) {
+            TextTable table = new TextTable("NAME", "MADE", "SIZE", "NOTES");
+            for (JsonNode each : all) {
+                table.row(
+                        each.path("name").asText(),
+                        Units.time(each.path("made").asText()),
+                        Units.bytes(each.path("sizeBytes").asLong()),
+                        each.path("earlierVolume").asBoolean() ? "earlier volume" : "");
+            }
+            table.print(out);
+        }
+
+        private static void showCluster(PrintWriter out, JsonNode volumes) {
+            TextTable table = new TextTable("NAME", "HOST", "SIZE", "VMS", "DURABILITY", "COPIES");
+            for (JsonNode v : volumes) {
+                StringJoiner vms = new StringJoiner(", ").setEmptyValue("-");
+                v.path("vms").forEach(vm -> vms.add(vm.asText()));
+                table.row(
+                        v.path("name").asText(),
+                        v.path("host").asText(),
+                        Units.bytes(v.path("sizeBytes").asLong()),
+                        vms.toString(),
+                        v.path("durability").asText("-"),
+                        v.at("/copies/state").asText("-"));
+            }
+            table.print(out);
+        }
+
+        private static void showStore(PrintWriter out, JsonNode volumes) {
+            TextTable table = new TextTable("NAME", "SIZE", "IMAGE", "LAYERS", "OWN CHUNKS", "WRITTEN");
+            for (JsonNode v : volumes) {
+                String image = v.path("image").asText();
+                table.row(
+                        v.path("name").asText(),
+                        Units.bytes(v.path("sizeBytes").asLong()),
+                        image.isEmpty() ? "-" : image,
+                        v.path("layers").asText(),
+                        Units.bytes(v.path("ownBytes").asLong()),
+                        Units.bytes(v.path("deltaBytes").asLong()));
+            }
+            table.print(out);
+        }
+    }
+
+    @Command(
+            name = "inspect",
+            mixinStandardHelpOptions = true,
+            description = "Show volumes as JSON.",
+            footer = "stardust volume inspect data")
+    static final class Inspect extends StoreOrClusterCommand {
+        @Parameters(arity = "1..*", paramLabel = "NAME", description = "Volumes to show.")
+        private List<String> names;
+
+        @Override
+        JsonNode here(LocalStore local) throws IOException {
+            return ApiClient.JSON.valueToTree(
+                    loop.collect(names, name -> local.volumes().info(name)));
+        }
+
+        @Override
+        protected JsonNode fetch(ApiClient client) {
+            return ApiClient.JSON
+                    .createArrayNode()
+                    .addAll(loop.collect(names, name -> client.tree(Volumes.GET, null, "", name)));
+        }
+
+        @Override
+        protected void show(PrintWriter out, JsonNode volumes) {
+            out.println(volumes.toPrettyString());
+        }
+    }
+
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Remove volumes that no VM uses.",
+                "In a local chunk store, run 'stardust image gc' afterwards to free the space."
+            },
+            footer = "stardust volume rm data")
+    static final class Remove extends StoreOrClusterCommand {
+        @Parameters(
+                arity = "1..*",
+                paramLabel = "NAME",
+                description = "Volumes or volume snapshots (VOLUME@NAME) to remove.")
+        private List<String> names;
+
+        @Override
+        JsonNode here(LocalStore local) throws IOException {
+            return ApiClient.JSON.valueToTree(loop.collect(names, name -> {
+                local.volumes().remove(name);
+                return new Named(name);
+            }));
+        }
+
+        @Override
+        protected JsonNode fetch(ApiClient client) {
+            return ApiClient.JSON.valueToTree(loop.collect(names, name -> {
+                client.ask(Volumes.REMOVE, null, name);
+                return new Named(name);
+            }));
+        }
+
+        @Override
+        protected void show(PrintWriter out, JsonNode volumes) {
+            volumes.forEach(volume -> out.println(volume.path("name").asText()));
+        }
+    }
+}

@@ -1,0 +1,70 @@
+package dev.stardust.ops.cli.support;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Main;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class NodeProxyTest {
+    @TempDir
+    Path dir;
+
+    private final ByteArrayOutputStream output = new ByteArrayOutputStream();
+
+    private int listKernels(String node, String proxy) {
+        Map<String, String> environment = Map.of("HTTP_PROXY", proxy, "STARDUST_DATA", dir.toString());
+        CliContext context = new CliContext(dir, environment, InputStream.nullInputStream(), output, output);
+        return Main.runTyped(context, "kernel", "ls", "--node", node);
+    }
+
+    @Test
+    void theHostNameOfThisMachineIsNotRemote() throws IOException {
+        Path hostName = Files.writeString(dir.resolve("hostname"), "here.invalid\n");
+        assertTrue(NodeOptions.namesThisMachine("Here.invalid", hostName));
+        assertFalse(NodeOptions.namesThisMachine("node.invalid", hostName));
+        assertFalse(NodeOptions.namesThisMachine("here.invalid", dir.resolve("missing")));
+    }
+
+    @Test
+    void onlyARemoteNodeIsReachedThroughTheProxy() throws IOException {
+        List<String> requests = new CopyOnWriteArrayList<>();
+        HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", http -> {
+            try (http) {
+                requests.add(http.getRequestURI().toString());
+                http.sendResponseHeaders(
+                        "down.invalid".equals(http.getRequestURI().getHost()) ? 502 : 200, 2);
+                http.getResponseBody().write(new byte[] {'[', ']'});
+            }
+        });
+        server.start();
+        try {
+            String address = "127.0.0.1:" + server.getAddress().getPort();
+            assertEquals(0, listKernels("node.invalid:7700", address));
+            assertEquals(0, listKernels(address, address));
+            assertEquals(List.of("http://node.invalid:7700/v1/kernels", "/v1/kernels"), requests);
+            assertEquals(CliException.REFUSED, listKernels("down.invalid:7700", address));
+            String text = output.toString(StandardCharsets.UTF_8);
+            assertTrue(text.contains("add down.invalid to NO_PROXY"), text);
+        } finally {
+            server.stop(0);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+package dev.stardust.vm.actor.hook;
+
+import dev.stardust.vm.actor.HostServices;
+import dev.stardust.vm.actor.VmHook;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.BootKey;
+import dev.stardust.vm.start.Preparation;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/** Boot files, cached boots, and the spare guests that are prepared from them. The key of a boot covers what earlier hooks configure. */
+record BootHook(HostServices host) implements VmHook {
+    @Override
+    public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
+        return host.boots().begin(fresh ? BootKey.of(vm.spec(), host.hypervisors()) : Optional.empty(), vm);
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        host.requests().prepareBoot(machine);
+    }
+
+    @Override
+    public void removeLeftovers(List<VmRecord> running) throws IOException {
+        host.spareLinks().load();
+    }
+
+    @Override
+    public void delete(String vm, Step next) throws IOException {
+        host.boots().gone(vm);
+        host.requests().forget(vm);
+        next.run();
+        host.spareLinks().remove(vm);
+    }
+
+    @Override
+    public void deleted(String vm) {
+        host.drivers().all().forEach(driver -> driver.prepareSpare(vm));
+    }
+}

@@ -1,0 +1,79 @@
+package dev.stardust.vm.actor.hook;
+
+import dev.stardust.hypervisor.platform.SerialLogTimes;
+import dev.stardust.vm.actor.HostServices;
+import dev.stardust.vm.actor.VmHook;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.catalog.MemoryCost;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.host.Driver;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Map;
+
+/** The driver that runs a VM, and what the driver keeps for it. */
+record DriverHook(HostServices host) implements VmHook {
+    @Override
+    public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) {
+        ResolvedSpec spec = host.history().starting(vm.spec());
+        return StartSource.of(spec).isColdBoot()
+                ? vm.withSpec(host.cpus().assign(spec, host.hypervisors().describe(spec), host.care()::cpuBaseline))
+                : vm;
+    }
+
+    @Override
+    public String warning(String vm) {
+        return host.drivers().all().stream()
+                .map(driver -> driver.warning(vm))
+                .filter(text -> !text.isEmpty())
+                .findFirst()
+                .orElseGet(() -> host.history().warning(vm));
+    }
+
+    @Override
+    public void expect(VmRecord vm, boolean postCopy) {
+        ResolvedSpec spec = vm.spec();
+        if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
+            host.workers()
+                    .preStartShared(
+                            spec.hypervisor().has(Capability.CHILD_PROCESS),
+                            host.care().permit(vm) != null,
+                            host.workerGroups().apply(spec));
+        }
+    }
+
+    @Override
+    public void storedFiles(String vm, Map<String, Path> files) {
+        Path log = host.disks().directories().serialLog(vm);
+        files.put("log", log);
+        files.put("log-times", new SerialLogTimes(log).file());
+    }
+
+    @Override
+    public VmRecord recover(VmRecord vm, boolean running) throws IOException {
+        if (running) {
+            host.drivers().of(vm.spec()).recover(vm.spec());
+        }
+        return vm;
+    }
+
+    @Override
+    public void release(VmRecord vm, Step next) throws IOException {
+        if (vm.state().rests()) {
+            host.history().forget(vm.name());
+        }
+        next.run();
+    }
+
+    @Override
+    public void delete(String vm, Step next) throws IOException {
+        for (Driver driver : host.drivers().all()) {
+            driver.remove(vm);
+        }
+        host.history().forget(vm);
+        next.run();
+    }
+}

@@ -1,0 +1,51 @@
+package dev.stardust.vm.actor.hook;
+
+import dev.stardust.vm.actor.HostServices;
+import dev.stardust.vm.actor.VmHook;
+import dev.stardust.vm.actor.VmHooks;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.hotplug.BootHardware;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.util.Optional;
+
+/** The headroom and device slots of a VM, and the live changes that a node restart has interrupted. */
+record HardwareHook(HostServices host) implements VmHook {
+    @Override
+    public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) {
+        ResolvedSpec spec = host.requests()
+                .windows()
+                .assign(BootHardware.assign(vm.spec(), host.care().allowsHotplug()));
+        return vm.withSpec(host.care().overcommits() ? BootHardware.elastic(spec) : spec);
+    }
+
+    @Override
+    public VmRecord recover(VmRecord vm, boolean running) {
+        VmRecord changed = VmHooks.attempt(vm, () -> withLastStep(vm));
+        return vm.state() == VmState.RUNNING && vm.spec().extras().hardware() != null
+                ? VmHooks.attempt(
+                        changed, () -> changed.withSpec(host.hotplug().growth().recover(changed.spec())))
+                : changed;
+    }
+
+    /** Adds the hotplug step that the worker completed while the node was killed. */
+    private VmRecord withLastStep(VmRecord vm) throws IOException {
+        Optional<RemoteMachine> machine = host.workers().machine(vm.name());
+        return machine.isEmpty()
+                ? vm
+                : host.hotplug()
+                        .journal()
+                        .unrecorded(vm.spec(), machine.get())
+                        .map(vm::withSpec)
+                        .orElse(vm);
+    }
+
+    @Override
+    public void recoverOperation(VmRecord vm, boolean assigned) throws IOException {
+        if (host.moves().isInterrupted(vm.name())) {
+            host.moves().recover(host.placed(vm, null), assigned);
+        }
+    }
+}

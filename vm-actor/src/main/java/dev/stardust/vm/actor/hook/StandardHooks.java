@@ -1,0 +1,36 @@
+package dev.stardust.vm.actor.hook;
+
+import dev.stardust.vm.actor.HostServices;
+import dev.stardust.vm.actor.VmHook;
+import java.util.List;
+
+/**
+ * Lists the hooks of a host.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class StandardHooks {
+    private StandardHooks() {}
+
+    /**
+     * A VM's features are set up from the top, and released from the bottom. The boot needs the hardware, the addresses
+     * and the driver. Saved memory starts to load before the disks, and volumes and layers follow the disks.
+     */
+    public static List<VmHook> of(HostServices host) {
+        return List.of(
+                new AgentHook(),
+                new HardwareHook(host),
+                new SleepHook(host),
+                new NetworkHook(host),
+                new ClusterNetworkHook(host),
+                new HostDirectoryHook(host),
+                new DriverHook(host),
+                new BootHook(host),
+                new SavedMemoryHook(host),
+                new DiskHook(host),
+                new DiskReplicaHook(host),
+                new VolumeHook(host),
+                new LayerHook(host),
+                new PersistentMemoryHook(host));
+    }
+}

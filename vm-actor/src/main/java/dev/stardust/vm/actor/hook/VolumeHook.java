@@ -1,0 +1,176 @@
+package dev.stardust.vm.actor.hook;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.vm.actor.HostServices;
+import dev.stardust.vm.actor.VmHook;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Preparation;
+import dev.stardust.vm.volume.HostVolumes;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/**
+ * The named volumes of a VM and their replication. In a migration, the target creates each volume from the manifest of
+ * its lowest layer, and the workers transfer all later writes. The commit decides which host owns the volumes. The target
+ * already has a {@link ReadOnlyCopy} of each volume that the VM only reads.
+ */
+record VolumeHook(HostServices host) implements VmHook {
+    /** Extra fields in the JSON of a migration offer, next to those of the VM's spec. */
+    private record Offer(Map<String, Origin> volumeOrigins) {}
+
+    private record Origin(String manifest, long sizeBytes) {}
+
+    private HostVolumes volumes() {
+        return host.disks().volumes();
+    }
+
+    private static List<VolumeMount> mounts(VmRecord vm) {
+        return vm.spec().extras().volumes();
+    }
+
+    private void resumeReplication(VmRecord vm) {
+        host.replicas().ifPresent(replicas -> replicas.resume(vm.spec(), vm.epoch()));
+    }
+
+    @Override
+    public CompletionStage<RemoteMachine> start(Start start, Function<Start, CompletionStage<RemoteMachine>> next) {
+        VmRecord vm = start.vm();
+        if (start.source() instanceof StartSource.Wake) {
+            resumeReplication(vm);
+        }
+        return (start.source().continuesGuest() ? CompletableFuture.<Void>completedStage(null) : prepareBoot(vm))
+                .thenCompose(synced -> host.blocking().get(() -> host.disks().hold(mounts(vm))))
+                .thenCompose(hold -> CompletableFuture.completedStage(start)
+                        .thenCompose(next)
+                        .whenComplete((machine, failure) -> hold.close()));
+    }
+
+    private CompletionStage<Void> prepareBoot(VmRecord vm) {
+        return host.care().checkVolumes(vm).thenCompose(mountable -> host.replicas()
+                .map(replicas -> replicas.prepare(vm.spec(), vm.epoch()))
+                .orElse(CompletableFuture.completedStage(null)));
+    }
+
+    @Override
+    public void prepare(Preparation machine) throws IOException {
+        for (VolumeMount volume : machine.spec.extras().volumes()) {
+            machine.disks.add(volumes().disk(volume));
+        }
+    }
+
+    @Override
+    public void sleep(Suspension suspension, Step next) throws IOException {
+        host.disks().holding(mounts(suspension.vm()), next);
+    }
+
+    @Override
+    public CompletionStage<?> outgoing(ResolvedSpec vm, ObjectNode offer) {
+        if (vm.extras().volumes().isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        return host.blocking().run(() -> {
+            Map<String, Origin> origins = new TreeMap<>();
+            for (VolumeMount volume : vm.extras().volumes()) {
+                ExtentMap map = ExtentMap.open(volumes().layers(volume.name()).extents());
+                origins.put(volume.name(), new Origin(map.manifest().hex(), map.sizeBytes()));
+            }
+            offer.setAll((ObjectNode) Json.tree(new Offer(origins)));
+        });
+    }
+
+    @Override
+    public CompletionStage<?> incoming(Move move, String offer) {
+        if (mounts(move.vm()).isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        Map<String, Origin> origins =
+                Objects.requireNonNullElse(Json.read(offer, Offer.class).volumeOrigins(), Map.of());
+        return move.catalog().current().thenCompose(picture -> host.blocking().run(() -> {
+            for (VolumeMount volume : mounts(move.vm())) {
+                if (volume.readOnly()) {
+                    requireCopy(picture, volume.name(), move.self());
+                    continue;
+                }
+                Origin origin = origins.get(volume.name());
+                if (origin == null || !isElsewhere(picture, volume, move)) {
+                    throw new IOException("cannot migrate volume " + volume.name() + " to this host");
+                }
+                volumes().recreate(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
+            }
+            resumeReplication(move.vm());
+        }));
+    }
+
+    private void requireCopy(Picture picture, String volume, String self) throws IOException {
+        if (!OfflineMove.isOn(picture, volume, self)
+                || Files.notExists(volumes().folder(volume))) {
+            throw new IOException("this host has no copy of the read-only volume " + volume + ": try again");
+        }
+    }
+
+    @Override
+    public CompletionStage<?> moved(Move move, boolean stays) {
+        if (mounts(move.vm()).isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        if (stays) {
+            return host.blocking().run(() -> resumeReplication(move.vm()));
+        }
+        return move.catalog().current().thenCompose(picture -> host.blocking().run(() -> {
+            for (VolumeMount volume : mounts(move.vm())) {
+                if (isElsewhere(picture, volume, move)) {
+                    volumes().delete(volume.name());
+                }
+            }
+        }));
+    }
+
+    private static boolean isElsewhere(Picture picture, VolumeMount volume, Move move) {
+        return picture.find(Kind.VOLUMES, volume.name())
+                .filter(entry -> !entry.isOn(move.self()))
+                .isPresent();
+    }
+
+    @Override
+    public void removeLeftovers(List<VmRecord> running) throws IOException {
+        volumes().removeLeftovers();
+    }
+
+    @Override
+    public VmRecord recover(VmRecord vm, boolean running) {
+        if (running) {
+            resumeReplication(vm);
+        }
+        return vm;
+    }
+
+    @Override
+    public void reset(ResolvedSpec vm) throws IOException {
+        for (VolumeMount volume : vm.extras().volumes()) {
+            if (volume.content() != null && !volume.readOnly()) {
+                host.replicas().ifPresent(replicas -> replicas.forget(volume.name())
+                        .toCompletableFuture()
+                        .join());
+                volumes().delete(volume.name());
+            }
+        }
+    }
+}

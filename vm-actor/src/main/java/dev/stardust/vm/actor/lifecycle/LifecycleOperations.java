@@ -1,0 +1,275 @@
+package dev.stardust.vm.actor.lifecycle;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmEvent;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.lifecycle.SleepOperations.Need;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+
+/**
+ * Queues the operations that start, stop, restart and remove a VM. Runs on the thread of its {@link VmActor}.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public record LifecycleOperations(VmContext vm) {
+    /** A start cannot be interrupted in the middle of a step, which may be a long download. */
+    private static final Duration CANCELLED_START_WAIT = Duration.ofSeconds(5);
+
+    /** A guest without an agent gets a minute to react to its power button. */
+    private static final RetryPolicy POWER_OFF = RetryPolicy.POLL.withinSeconds(60);
+
+    private VmTransitions transitions() {
+        return vm.transitions;
+    }
+
+    private void submit(Operation operation, Need need) {
+        vm.queue.submit(new SleepOperations(vm).withGuest(operation, () -> need));
+    }
+
+    /** Starts a stopped VM, or wakes a sleeping one. */
+    public void start(Consumer<VmReply> reply) {
+        vm.queue.submit(Operation.lasting(OperationKind.START, reply, operation -> {
+            if (vm.state().isSuspended()) {
+                new SleepOperations(vm).continueAsWake(operation, reply);
+            } else {
+                vm.queue.finish(operation);
+                startNow(false, reply, reply);
+            }
+        }));
+    }
+
+    /** Starts a VM if its restart policy still wants that. The actor repeats the request until the VM starts. */
+    public void restartByPolicy() {
+        vm.queue.submit(Operation.instant(OperationKind.START, refusal -> {}, () -> {
+                    if (vm.state().rests()
+                            && transitions()
+                                    .restarts()
+                                    .delayMs(transitions().record())
+                                    .isPresent()) {
+                        startNow(true, refusal -> {}, started -> {});
+                    }
+                })
+                .inBackground());
+    }
+
+    /** Starts a VM whose guest has requested a reboot. Another VM may have taken its volumes while it waited for its turn. */
+    void reboot() {
+        Consumer<VmReply> retry = refusal -> vm.after(RetryPolicy.STEADY.delay(), this::reboot);
+        if (transitions().reboots()) {
+            vm.queue.submit(Operation.instant(OperationKind.RESTART, retry, () -> {
+                if (transitions().reboots()) {
+                    startNow(true, retry, started -> {});
+                }
+            }));
+        }
+    }
+
+    private void startNow(boolean automatic, Consumer<VmReply> refusal, Consumer<VmReply> reply) {
+        if (hostAllowsStart(refusal) && reserveVolumes(vm.spec(), refusal)) {
+            transitions().apply(new VmEvent.StartRequested(automatic), reply);
+            vm.services.volumes().unreserve(vm.name);
+        }
+    }
+
+    /** A later refusal leaves the VM failed, and erases the stop cause that decides whether it starts with its node. */
+    private boolean hostAllowsStart(Consumer<VmReply> reply) {
+        Optional<VmReply> refusal = vm.services.host().care().startRefusal(vm.name);
+        refusal.ifPresent(reply);
+        return refusal.isEmpty();
+    }
+
+    private boolean reserveVolumes(ResolvedSpec spec, Consumer<VmReply> reply) {
+        String used = vm.services.volumes().reserve(vm.name, spec.extras().volumes());
+        if (!used.isEmpty()) {
+            reply.accept(vm.conflict(used));
+        }
+        return used.isEmpty();
+    }
+
+    /** Stops the VM at once, or gives a guest with an agent time to flush its disks. */
+    public void stop(boolean graceful, StopCause cause, Consumer<VmReply> reply) {
+        Consumer<VmReply> once = once(reply);
+        if (vm.state() == VmState.STARTING) {
+            transitions().stopAfterStart(cause);
+            if (!graceful) {
+                vm.after(CANCELLED_START_WAIT, () -> {
+                    if (vm.state() == VmState.STARTING) {
+                        once.accept(VmReply.done(vm.name));
+                    }
+                });
+            }
+        }
+        VmEvent event = graceful ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
+        // The move of a stopped VM has no guest to wait for, so any stop cancels it.
+        boolean moves = vm.state().rests() && vm.queue.has(OperationKind.MIGRATE_OUT::equals);
+        submit(
+                Operation.instant(
+                        graceful && !moves ? OperationKind.STOP : OperationKind.KILL, once, () -> transitions()
+                                .stop(event, cause, once)),
+                graceful && hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+    }
+
+    /** Shuts the guest down, unless the VM is stopped already. */
+    void stopForMove(StopCause cause, Consumer<VmReply> reply) {
+        RemoteMachine machine = vm.runningMachine().orElse(null);
+        if (machine != null && !hasAgent()) {
+            transitions().shutdownRequested(0, cause);
+            CompletableFuture<Void> pressed = machine.pressPowerButton().toCompletableFuture();
+            awaitPowerOff(pressed, POWER_OFF.start(), cause, reply);
+        } else if (vm.state().rests()) {
+            reply.accept(VmReply.done(vm.name));
+        } else {
+            stop(true, cause, reply);
+        }
+    }
+
+    private void awaitPowerOff(CompletableFuture<?> pressed, Retry retry, StopCause cause, Consumer<VmReply> reply) {
+        if (vm.state() == VmState.RUNNING && !pressed.isCompletedExceptionally() && retry.failed()) {
+            vm.after(POWER_OFF.delay(), () -> awaitPowerOff(pressed, retry, cause, reply));
+        } else if (vm.state().rests() || vm.state() == VmState.GONE) {
+            reply.accept(VmReply.done(vm.name));
+        } else {
+            stop(false, cause, reply);
+        }
+    }
+
+    /** Only a removal that the cluster insists on cancels a migration: {@code rm} without --force must fail. */
+    public void remove(StopCause cause, Consumer<VmReply> reply) {
+        Consumer<VmReply> once = once(reply);
+        Runnable removal = () -> {
+            if (vm.state() == VmState.GONE) {
+                transitions().join(once);
+            } else {
+                transitions().apply(new VmEvent.RemoveRequested(), once);
+            }
+        };
+        if (vm.state() == VmState.OUTGOING && cause.kind() != StopCause.Kind.UNWANTED) {
+            removal.run();
+            return;
+        }
+        if (vm.state() == VmState.STARTING) {
+            once.accept(VmReply.done(vm.name)); // A start can take long, and the removal is certain to follow it.
+        }
+        vm.queue.submit(Operation.instant(OperationKind.REMOVE, once, removal));
+    }
+
+    private static Consumer<VmReply> once(Consumer<VmReply> reply) {
+        CompletableFuture<VmReply> first = new CompletableFuture<>();
+        var unused = first.thenAccept(reply);
+        return first::complete;
+    }
+
+    private boolean hasAgent() {
+        return vm.spec().linux() != null;
+    }
+
+    /** Asks the guest to shut down, through its agent or its power button. The reply does not wait for the shutdown. */
+    public void shutDown(HostActor.Act request) {
+        boolean button = request.verb() == HostActor.Verb.POWER_BUTTON;
+        // Behind a sleep that waits for a snapshot, a forced removal would run out of time to flush the volumes.
+        boolean suspending = vm.state() != VmState.STARTING && vm.queue.has(OperationKind::suspendsOrResumes);
+        submit(
+                Operation.instant(
+                        suspending ? OperationKind.STOP : OperationKind.ACCESS,
+                        request.replyTo()::tell,
+                        () -> askGuest(request, button)),
+                button || hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+    }
+
+    private void askGuest(HostActor.Act request, boolean button) {
+        RemoteMachine machine = vm.runningMachine().orElse(null);
+        if (vm.state() == VmState.OUTGOING || vm.state() == VmState.INCOMING) {
+            request.replyTo()
+                    .tell(vm.conflict("cannot shut down VM " + vm.name
+                            + ": it is migrating. Try again when the migration has finished"));
+            return;
+        }
+        if (vm.state() == VmState.SLEEPING && (button || hasAgent())) {
+            // The guest cannot resume on this host.
+            stop(false, request.cause(), request.replyTo()::tell);
+            return;
+        }
+        if (button && machine == null) {
+            request.replyTo()
+                    .tell(vm.conflict("cannot press the power button of VM " + vm.name + ": it is not running"));
+            return;
+        }
+        if (machine != null) {
+            // First, since the guest may power off before the request returns.
+            transitions().shutdownRequested(Objects.requireNonNullElse(request.patienceS(), 0), request.cause());
+        }
+        CompletionStage<Void> asked = button
+                ? machine.pressPowerButton()
+                : vm.services.guests().agents().shutDown(vm.name, request.patienceS());
+        asked.whenComplete((done, failure) -> {
+            if (failure != null && machine != null) {
+                vm.self.tell(new VmCommand.Run(transitions()::shutdownRefused));
+            }
+            request.replyTo()
+                    .tell(
+                            failure == null
+                                    ? VmReply.done(vm.name)
+                                    : VmReply.failed(vm.name, ErrorCode.REFUSED, Causes.text(failure)));
+        });
+    }
+
+    /** See {@link HostActor.RunAs}. */
+    public void runAs(SpecRequest request, Consumer<VmReply> reply) {
+        boolean settled = !vm.queue.has(kind -> kind.stopsVm()
+                || kind == OperationKind.CHANGE
+                || kind == OperationKind.RESTART
+                || kind == OperationKind.RESTORE);
+        if (settled && request.isMet(vm.spec()) && vm.state() == VmState.STARTING) {
+            transitions().join(reply);
+        } else if (settled && isMet(request)) {
+            reply.accept(VmReply.done(vm.name));
+        } else {
+            OperationKind kind = request.freshDisks() ? OperationKind.RESTORE : OperationKind.RESTART;
+            vm.queue.submit(new SleepOperations(vm)
+                    .withGuest(
+                            Operation.lasting(kind, reply, operation -> restart(operation, request, reply)),
+                            () -> hasAgent() && !isMet(request) && request.stopsGracefully(vm.spec())
+                                    ? Need.SHUTDOWN
+                                    : Need.NOTHING));
+        }
+    }
+
+    private boolean isMet(SpecRequest request) {
+        return request.isMet(vm.spec())
+                && (vm.state() == VmState.RUNNING
+                        || vm.state() == VmState.OUTGOING
+                        || vm.state().isSuspended());
+    }
+
+    private void restart(Operation operation, SpecRequest request, Consumer<VmReply> reply) {
+        CompletableFuture<VmReply> result = new CompletableFuture<>();
+        vm.finishAfter(operation, result, (outcome, never) -> {
+            vm.services.volumes().unreserve(vm.name);
+            reply.accept(outcome);
+        });
+        if (isMet(request)) {
+            result.complete(VmReply.done(vm.name));
+        } else if (hostAllowsStart(result::complete) && reserveVolumes(request.spec(), result::complete)) {
+            transitions().restart(request, result::complete);
+            operation.onCancel(() -> {
+                if (transitions().cancelRestart()) {
+                    result.complete(vm.conflict(
+                            "VM " + vm.name + " was stopped or removed before the change could be applied"));
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,80 @@
+package dev.stardust.vm.actor.lifecycle;
+
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.dedup.Deduplicator;
+import dev.stardust.vm.dedup.HostUsage;
+import dev.stardust.vm.dedup.HostedVms;
+import dev.stardust.vm.volume.DiskTask;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.apache.pekko.actor.typed.Behavior;
+
+/** Connects deduplication and disk usage to the VMs of a host. Internal: not part of the supported API. */
+public record LocalDisks(LocalVmHost host, ChunkNode chunks) implements HostedVms {
+    /** The actors of a node that is shutting down do not respond. */
+    private static final long ADMISSION_TIMEOUT_S = 2;
+
+    /** Starts background deduplication. */
+    public Deduplicator deduplicate(Catalog catalog) {
+        return new Deduplicator(catalog, chunks, host.services().disks(), this);
+    }
+
+    /** Returns the actor that reports the host's disk usage. */
+    public Behavior<HostUsage.Measure> usage() {
+        return HostUsage.create(
+                host.services().data(),
+                chunks,
+                host.services().disks(),
+                this,
+                host.blocking().executor());
+    }
+
+    @Override
+    public List<Vm> all() throws IOException {
+        return host.recordFiles().all().values().stream().map(this::vm).toList();
+    }
+
+    @Override
+    public Optional<Vm> find(String name) throws IOException {
+        return host.recordFiles().find(name).map(this::vm);
+    }
+
+    @Override
+    public void admit(String name, DiskTask task) {
+        CompletableFuture<Boolean> admitted = new CompletableFuture<>();
+        Consumer<VmReply> refusal = reason -> admitted.complete(false);
+        host.services()
+                .submit(new Submit(
+                        name,
+                        refusal,
+                        vm -> vm.queue.submit(Operation.lasting(OperationKind.DEDUP, refusal, operation -> {
+                                    operation.onCancel(() -> Background.shared().run("dedup-cancel", task::close));
+                                    vm.finishAfter(operation, task.closed(), (done, failure) -> {});
+                                    admitted.complete(true);
+                                })
+                                .inBackground()
+                                .hide())));
+        if (!admitted.completeOnTimeout(false, ADMISSION_TIMEOUT_S, TimeUnit.SECONDS)
+                .join()) {
+            throw new CancellationException();
+        }
+    }
+
+    private Vm vm(VmRecord record) {
+        Optional<RemoteMachine> running =
+                host.machine(record.name()).filter(machine -> record.state() == VmState.RUNNING);
+        return new Vm(record.spec(), record.state().rests(), running.orElse(null));
+    }
+}

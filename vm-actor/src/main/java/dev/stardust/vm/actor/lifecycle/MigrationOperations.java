@@ -1,0 +1,40 @@
+package dev.stardust.vm.actor.lifecycle;
+
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.MigrationReport;
+import dev.stardust.vm.actor.VmEvent;
+
+/**
+ * Queues the start of an outgoing migration, and applies the later steps of both ends, which continue the operation
+ * that the VM's state stands for. Runs on the thread of its {@link VmActor}.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public record MigrationOperations(VmContext vm) {
+    public void step(HostActor.Step step) {
+        if (step.event() instanceof VmEvent.OutgoingBegun) {
+            vm.queue.submit(Operation.instant(OperationKind.MIGRATE_OUT, step.reply(), () -> apply(step)));
+            return;
+        }
+        vm.queue.refuseAll(OperationKind.MIGRATE_OUT::equals, vm.conflict("the migration has ended"));
+        apply(step);
+    }
+
+    private void apply(HostActor.Step step) {
+        if (step.record() != null) {
+            vm.transitions.replaceRecord(step.record());
+        }
+        vm.transitions.apply(step.event(), step.reply());
+    }
+
+    /** Shows a migration's progress. The state machine of a cancelled migration decides whether it is too late to abort. */
+    public void report(MigrationReport report) {
+        vm.queue
+                .ofState()
+                .filter(operation -> operation.kind() == OperationKind.MIGRATE_OUT)
+                .ifPresent(operation -> {
+                    operation.describe(report.activity());
+                    operation.onCancel(report.cancel());
+                });
+    }
+}

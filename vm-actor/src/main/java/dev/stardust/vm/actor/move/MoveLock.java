@@ -1,0 +1,15 @@
+package dev.stardust.vm.actor.move;
+
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.VmRecord;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Locks volumes that no running VM uses, or that VMs only read, and adds the VMs that arrive. The result unlocks the volumes.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public record MoveLock(
+        List<String> volumes, boolean allowsReaders, List<VmRecord> arriving, CompletableFuture<Runnable> unlock)
+        implements HostActor.Command {}

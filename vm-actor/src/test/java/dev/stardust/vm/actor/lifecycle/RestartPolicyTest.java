@@ -1,0 +1,101 @@
+package dev.stardust.vm.actor.lifecycle;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Rules;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class RestartPolicyTest {
+    private static final String BOOT = "this boot";
+    private static final ResolvedSpec SPEC =
+            new ResolvedSpec("vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), null, null, null, null, null, false, null);
+    private static final VmRecord FAILED = VmRecord.of("vm", SPEC, 1, VmState.FAILED, "");
+    private static final VmRecord DONE =
+            VmRecord.of("vm", SPEC, 1, VmState.ENDED, "").withExitCode(0);
+
+    private static Rules rules(Rules.Restart restart, int tries) {
+        return new Rules(restart, tries, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+    }
+
+    private static List<Rules.Restart> startedBy(VmRecord vm) {
+        return Stream.of(Rules.Restart.values())
+                .filter(one -> RestartPolicy.delayMs(rules(one, 0), vm, BOOT).isPresent())
+                .toList();
+    }
+
+    @Test
+    void eachPolicyRestartsMatchingVms() {
+        List<Rules.Restart> all = List.of(Rules.Restart.ON_FAILURE, Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS);
+        assertEquals(all, startedBy(FAILED));
+        assertEquals(all, startedBy(DONE.withExitCode(1)));
+        assertEquals(all.subList(1, 3), startedBy(DONE));
+        assertEquals(List.of(), startedBy(FAILED.withRestartState(BOOT, 0)));
+        assertEquals(List.of(Rules.Restart.ALWAYS), startedBy(DONE.withRestartState("an earlier boot", 0)));
+    }
+
+    @Test
+    void aDrainDoesNotCountAsAStopByTheUser() {
+        VmRecord drained = DONE.withRestartState(BOOT, 0).withStopCause(StopCause.drainOf("a"));
+        assertEquals(List.of(Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS), startedBy(drained));
+    }
+
+    @Test
+    void aVmThatWasStoppedForAHostShutdownStartsUnderEveryPolicy() {
+        for (String boot : List.of(BOOT, "an earlier boot")) {
+            VmRecord stopped = DONE.withRestartState(boot, 0).withStopCause(StopCause.HOST_SHUTDOWN);
+            assertEquals(List.of(Rules.Restart.values()), startedBy(stopped));
+        }
+    }
+
+    @Test
+    void aStopByTheUserOutlastsAHostShutdown() {
+        assertTrue(StopCause.requestedBy("alice").outlasts(StopCause.HOST_SHUTDOWN));
+        assertFalse(StopCause.HOST_SHUTDOWN.outlasts(StopCause.requestedBy("alice")));
+    }
+
+    @Test
+    void aVmThatItsDeploymentDroppedStaysStoppedAfterAReboot() {
+        assertEquals(
+                List.of(),
+                startedBy(DONE.withRestartState("an earlier boot", 0).withStopCause(StopCause.droppedFrom("shop"))));
+    }
+
+    @Test
+    void delayDoublesUpToOneMinute() {
+        assertEquals(
+                List.of(1L, 2L, 32L, 60L, 60L),
+                Stream.of(0, 1, 5, 6, 1_000)
+                        .map(n -> RestartPolicy.delayMs(
+                                                rules(Rules.Restart.ALWAYS, 0), FAILED.withRestartState(null, n), BOOT)
+                                        .orElseThrow()
+                                / 1_000)
+                        .toList());
+    }
+
+    @Test
+    void givesUpAfterRetryLimit() {
+        Rules twice = rules(Rules.Restart.ON_FAILURE, 2);
+        assertEquals(
+                "restart 2 follows after 2 s", RestartPolicy.describe(twice, FAILED.withRestartState(null, 1), BOOT));
+        assertEquals("gave up after 2 restarts", RestartPolicy.describe(twice, FAILED.withRestartState(null, 2), BOOT));
+    }
+
+    @Test
+    void restartAfterDrainKeepsThePhraseThatTheCliMatches() {
+        VmRecord drained = DONE.withRestartState(BOOT, 0).withStopCause(StopCause.drainOf("a"));
+        assertEquals(
+                "a restart follows after 'stardust node ready'",
+                RestartPolicy.describe(rules(Rules.Restart.ALWAYS, 0), drained, BOOT));
+    }
+}
