@@ -57,13 +57,12 @@ final class UpgradeCluster implements AutoCloseable {
     }
 
     /** Creates the cluster, with the image {@code busybox}. */
-    void init(Member first) throws IOException {
+    void init(Member first) {
         if (network == null) {
             run(first, "cluster", "init");
         } else {
             run(first, "cluster", "init", "--secure");
             run(first, "cluster", "secure", "--host-keys");
-            Files.copy(first.data().resolve(TokenFile.AUTHORITY), authority());
         }
         // Outside the namespace, which has no route for the downloads.
         versions.get(first.name()).run(first, nodes.tokenFile(), "image", "build", "busybox");
@@ -130,6 +129,7 @@ final class UpgradeCluster implements AutoCloseable {
         }
     }
 
+    /** The nodes write this file. */
     private Path authority() {
         return nodes.tokenFile().resolveSibling(TokenFile.AUTHORITY);
     }
