@@ -8,7 +8,7 @@ import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.ops.member.CopyTimes;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.OwedCopies;
-import dev.stardust.ops.member.SurplusChunks;
+import dev.stardust.ops.store.SurplusChunks;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;

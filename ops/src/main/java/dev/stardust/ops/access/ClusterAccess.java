@@ -8,11 +8,11 @@ import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.api.AccessControl;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Caller;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.security.cert.X509Certificate;
@@ -24,7 +24,7 @@ import java.util.function.Supplier;
 
 /** The access control of a node, from the tokens and host keys in its cluster's state. */
 public final class ClusterAccess implements AccessControl {
-    private final Supplier<Optional<Member>> node;
+    private final Supplier<Optional<Catalog>> catalogWithQuorum;
     private final Function<X509Certificate, Optional<Caller>> hosts;
     private final RequestRights rights;
     private final Auditor auditor;
@@ -32,10 +32,10 @@ public final class ClusterAccess implements AccessControl {
     /** @param hosts implements {@link #callerOf(X509Certificate)} */
     public ClusterAccess(
             Settings settings,
-            Supplier<Optional<Member>> node,
+            Supplier<Optional<Catalog>> catalogWithQuorum,
             Function<X509Certificate, Optional<Caller>> hosts,
             AuditLog log) {
-        this.node = node;
+        this.catalogWithQuorum = catalogWithQuorum;
         this.hosts = hosts;
         rights = new RequestRights(settings.registries());
         auditor = new Auditor(log, settings.name());
@@ -43,9 +43,9 @@ public final class ClusterAccess implements AccessControl {
 
     /** A node without a majority would not learn of a revocation. */
     private Picture picture() {
-        return node.get()
-                .filter(member -> !member.isCutOff())
-                .map(member -> member.catalog().now())
+        return catalogWithQuorum
+                .get()
+                .map(Catalog::now)
                 .orElseThrow(() -> ClusterException.detailed(
                         ErrorCode.REFUSED,
                         "this node cannot check a named token, because it does not reach a majority of its cluster: use another node, or the root token",

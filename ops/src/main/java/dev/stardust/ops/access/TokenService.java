@@ -6,10 +6,11 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.cluster.security.Role;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.api.Caller;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Tokens;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -27,14 +28,14 @@ import java.util.regex.Pattern;
  *
  * @param fingerprint supplies the fingerprint of the cluster's CA
  */
-public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) {
+public record TokenService(Supplier<Catalog> catalog, Supplier<TlsStage> tlsStage, Supplier<String> fingerprint) {
     private static final int MAX_TOKENS = 1_000;
 
     /** Leaves space for the rest of a name. */
     private static final Pattern PREFIX = Pattern.compile("[a-z0-9][a-z0-9-]{0,23}");
 
     public CompletionStage<Tokens.Token[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.TOKENS).entrySet().stream()
+        return catalog.get().shown().thenApply(picture -> picture.all(Kind.TOKENS).entrySet().stream()
                 .map(token -> describe(token.getKey(), token.getValue()))
                 .toArray(Tokens.Token[]::new));
     }
@@ -42,7 +43,7 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
     public Tokens.Token describe(Caller caller) {
         return caller.equals(Caller.ADMINISTRATOR) || caller.equals(Caller.NODE)
                 ? new Tokens.Token(caller.token(), caller.role().label(), null, null, null, null, null, null)
-                : describe(caller.token(), node.get().catalog().now().require(Kind.TOKENS, "token", caller.token()));
+                : describe(caller.token(), catalog.get().now().require(Kind.TOKENS, "token", caller.token()));
     }
 
     private static Tokens.Token describe(String name, TokenEntry token) {
@@ -69,8 +70,8 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
         }
         NamedToken token = NamedToken.create(name);
         TokenEntry entry = entry(request, token, by);
-        return node.get().catalog().change("creating token " + name, picture -> {
-            requireTls(node.get(), picture, "named tokens");
+        return catalog.get().change("creating token " + name, picture -> {
+            requireTls(tlsStage.get(), picture, "named tokens");
             picture.requireLevel(HostEntry.TEAM_LEVEL);
             if (picture.find(Kind.TOKENS, name).isPresent()) {
                 throw new ClusterException(
@@ -91,8 +92,8 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
     }
 
     /** Fails unless every host refuses plain text. */
-    public static void requireTls(Member member, Picture picture, String what) {
-        if (member.tlsStage().takesPlainText()
+    public static void requireTls(TlsStage tlsStage, Picture picture, String what) {
+        if (tlsStage.takesPlainText()
                 || picture.hosts().values().stream()
                         .anyMatch(host -> host.tlsStage().takesPlainText())) {
             throw new ClusterException(
@@ -140,7 +141,7 @@ public record TokenService(Supplier<Member> node, Supplier<String> fingerprint) 
         if (name.equals(Caller.ROOT)) {
             throw usage("the root token cannot be revoked: replace it with 'stardust token rotate'");
         }
-        return node.get().catalog().change("revoking token " + name, picture -> {
+        return catalog.get().change("revoking token " + name, picture -> {
             picture.require(Kind.TOKENS, "token", name);
             return new Change<>(
                     List.of(picture.unchanged(Kind.TOKENS, name)), List.of(Kind.TOKENS.delete(name)), new Named(name));

@@ -3,16 +3,19 @@ package dev.stardust.ops.backup;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.volume.VolumeContents;
 import dev.stardust.ops.volume.VolumeRules;
 import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -40,13 +43,21 @@ import java.util.stream.Stream;
  * Stores the current content of all VM disks and volumes as chunks, and describes the cluster for a backup. A VM's disks
  * and volumes are from one point in time, and each VM stays in its state. Blocks; the caller must hold back garbage collection.
  */
-final class BackupCapture {
+public final class BackupCapture {
     private static final int SNAPSHOT_STEM_CHARS = 28;
 
     /** How long the backup waits for a VM that starts, stops or migrates, or for a volume that is busy. */
     private static final RetryPolicy SETTLE = RetryPolicy.everyMs(250).within(Duration.ofMinutes(5));
 
-    private final Member member;
+    /** Creates the capture of one backup. */
+    public interface Factory {
+        BackupCapture create(boolean partial);
+    }
+
+    private final Catalog catalog;
+    private final RaftRegistry registry;
+    private final HostDesk hostDesk;
+    private final SnapshotDesk snapshotDesk;
     private final VolumeContents contents;
     private final boolean partial;
     private final Picture picture;
@@ -62,15 +73,24 @@ final class BackupCapture {
     private boolean incomplete;
 
     /** With {@code partial}, content that cannot be read is reported instead of failing the backup. */
-    BackupCapture(Member member, boolean partial) {
-        this.member = member;
-        this.contents = new VolumeContents(() -> member);
+    public BackupCapture(
+            Catalog catalog,
+            RaftRegistry registry,
+            HostDesk hostDesk,
+            SnapshotDesk snapshotDesk,
+            VolumeContents contents,
+            boolean partial) {
+        this.catalog = catalog;
+        this.registry = registry;
+        this.hostDesk = hostDesk;
+        this.snapshotDesk = snapshotDesk;
+        this.contents = contents;
         this.partial = partial;
         picture = current();
     }
 
     void run() {
-        RegistryState state = member.registry().now();
+        RegistryState state = registry.now();
         state.under("").stream()
                 .filter(entry -> BackupState.isPortable(entry.key()))
                 .forEach(entry -> entries.put(entry.key(), entry.value()));
@@ -93,12 +113,7 @@ final class BackupCapture {
                 .filter(vm -> !vms.containsKey(vm) && !stopped.containsKey(vm))
                 .forEach(vm -> entries.remove(Kind.MEMORIES.key(vm)));
         return new BackupState(
-                entries,
-                volumes,
-                vms,
-                stopped,
-                KeyEntries.id(member.registry().now()).orElse(null),
-                warnings);
+                entries, volumes, vms, stopped, KeyEntries.id(registry.now()).orElse(null), warnings);
     }
 
     boolean isIncomplete() {
@@ -194,7 +209,7 @@ final class BackupCapture {
 
     /** Returns the VM's status, or fails with CONFLICT while its disks cannot be saved. */
     private VmView settledView(Picture now, String name) {
-        VmView view = await(member.hostDesk().look(now.requireAlive(name), name))
+        VmView view = await(hostDesk.look(now.requireAlive(name), name))
                 .orElseThrow(() -> new ClusterException(ErrorCode.CONFLICT, "its host has not created it"));
         if (view.in(VmState.STARTING, VmState.STOPPING, VmState.OUTGOING, VmState.INCOMING, VmState.GONE)) {
             throw new ClusterException(ErrorCode.CONFLICT, "it is still " + view.state());
@@ -215,7 +230,7 @@ final class BackupCapture {
         }
         if (vm.linux() != null && view.in(VmState.RUNNING)) {
             try {
-                return await(member.snapshots().keep(now, vm.name(), new Keeping(true, true, 0)))
+                return await(snapshotDesk.keep(now, vm.name(), new Keeping(true, true, 0)))
                         .spec();
             } catch (CompletionException e) {
                 requireUnchanged(view); // Otherwise the guest hangs, and its disks are still worth saving.
@@ -234,7 +249,7 @@ final class BackupCapture {
 
     private ResolvedSpec keep(Picture now, VmView view, Keeping how) {
         try {
-            return await(member.snapshots().keep(now, view.name(), how)).spec();
+            return await(snapshotDesk.keep(now, view.name(), how)).spec();
         } catch (CompletionException e) {
             requireUnchanged(view);
             throw e;
@@ -309,7 +324,7 @@ final class BackupCapture {
     }
 
     private Picture current() {
-        return await(member.catalog().current());
+        return await(catalog.current());
     }
 
     private static <T> T await(CompletionStage<T> stage) {

@@ -2,28 +2,30 @@ package dev.stardust.ops.backup;
 
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketEntry;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
 import java.util.List;
 
 /** This cluster's backups at one normalized URL, and their records in the cluster state. Methods block. */
-record BackupRepository(Member member, String url) {
+record BackupRepository(Identity identity, Catalog catalog, BucketTier bucketTier, String url) {
     private BucketEntry entry() {
-        return new BucketEntry(BucketEntry.Role.BACKUP, url, member.identity().cluster(), "");
+        return new BucketEntry(BucketEntry.Role.BACKUP, url, identity.cluster(), "");
     }
 
     BackupStore store() {
-        return new BackupStore(member.buckets().repository(entry()));
+        return new BackupStore(bucketTier.repository(entry()));
     }
 
     /** Records that the cluster uses the bucket. Fails if it cannot be listed, so that a mistyped URL is not recorded. */
     void register() throws IOException {
         store().list();
-        member.buckets().state().register(entry());
+        bucketTier.state().register(entry());
     }
 
     /** Records the latest complete backup, whose age the metrics report. */
@@ -32,12 +34,12 @@ record BackupRepository(Member member, String url) {
                 .map(BackupStore.Listed::name)
                 .filter(name -> !name.endsWith(BackupStore.PARTIAL))
                 .reduce("", (older, newer) -> newer);
-        member.buckets().state().setLatestBackup(entry(), latest);
+        bucketTier.state().setLatestBackup(entry(), latest);
     }
 
     /** Deletes a backup, and requests the garbage collection that frees its data. */
     void remove(String name) throws IOException {
-        if (member.buckets().state().entries().stream()
+        if (bucketTier.state().entries().stream()
                 .anyMatch(entry -> entry.backup().equals(name))) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
@@ -45,8 +47,7 @@ record BackupRepository(Member member, String url) {
         }
         store().delete(name);
         recordLatest();
-        member.catalog()
-                .change(
+        catalog.change(
                         "requesting garbage collection",
                         picture -> new Change<>(List.of(), List.of(Kind.GARBAGE.put("backups", true)), null))
                 .toCompletableFuture()

@@ -2,20 +2,23 @@ package dev.stardust.ops.backup;
 
 import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.s3.BucketEntry;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.volume.VolumeContents;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.HostEntry;
@@ -53,7 +56,7 @@ import java.util.stream.Stream;
  * Adds the content of a backup to this cluster, and starts the VMs that were running. Chunks are read from the bucket as they are needed.
  * Each step skips the objects that exist, so an interrupted restore can be repeated. Blocks.
  */
-final class BackupRestorer {
+public final class BackupRestorer {
     /** The setting that names the backup whose restore has not finished. */
     private static final String STARTED = "restored-backup";
 
@@ -70,7 +73,17 @@ final class BackupRestorer {
             "run 'stardust cluster import-key FILE' on a new cluster, with the file from 'cluster export-key'";
     private static final int LISTED_CONFLICTS = 5;
 
-    private final Member member;
+    /** Creates the restorer of one backup. */
+    public interface Factory {
+        BackupRestorer create(BucketEntry source, BackupState backup);
+    }
+
+    private final Catalog catalog;
+    private final RaftRegistry registry;
+    private final Leader leader;
+    private final BucketTier bucketTier;
+    private final RestoreChecks restoreChecks;
+    private final FileExecutor io;
     private final VolumeContents contents;
     private final BucketEntry source;
     private final BackupState backup;
@@ -80,26 +93,38 @@ final class BackupRestorer {
     /** The id of the host that replaces each host of the backup, by name. */
     private final Map<String, String> hosts = new HashMap<>();
 
-    BackupRestorer(Member member, BucketEntry source, BackupState backup) {
-        this.member = member;
-        this.contents = new VolumeContents(() -> member);
+    public BackupRestorer(
+            Catalog catalog,
+            RaftRegistry registry,
+            Leader leader,
+            BucketTier bucketTier,
+            RestoreChecks restoreChecks,
+            FileExecutor io,
+            VolumeContents contents,
+            BucketEntry source,
+            BackupState backup) {
+        this.catalog = catalog;
+        this.registry = registry;
+        this.leader = leader;
+        this.bucketTier = bucketTier;
+        this.restoreChecks = restoreChecks;
+        this.io = io;
+        this.contents = contents;
         this.source = source;
         this.backup = backup;
-        hasKey = KeyEntries.id(member.registry().now()).equals(Optional.ofNullable(backup.keyId()));
+        hasKey = KeyEntries.id(registry.now()).equals(Optional.ofNullable(backup.keyId()));
     }
 
     /** Describes the backup, and adds the VMs that could not run to the problems with its data. Changes nothing. */
     Buckets.RestoreResult preview(List<String> dataProblems) {
         prepare();
-        Picture picture = current()
-                .with(putsOfMissing(List.of(CPU_RATIO), member.registry().now()));
+        Picture picture = current().with(putsOfMissing(List.of(CPU_RATIO), registry.now()));
         List<VmEntry> missing = Stream.of(backup.vms(), backup.stopped())
                 .flatMap(vms -> vms.values().stream()
                         .sorted(Comparator.comparing(vm -> vm.ruled().with() != null)))
                 .filter(vm -> !picture.vms().containsKey(vm.spec().name()))
                 .toList();
-        Map<String, String> failures =
-                new RestoreChecks(member).ofVms(picture, missing, vm -> requiredHost(picture, vm));
+        Map<String, String> failures = restoreChecks.ofVms(picture, missing, vm -> requiredHost(picture, vm));
         for (VmEntry vm : missing) {
             whyNoSecrets(picture, vm).ifPresent(why -> failures.put(vm.spec().name(), why));
             vm.spec().extras().volumes().stream()
@@ -157,7 +182,7 @@ final class BackupRestorer {
     }
 
     private void requireNoConflicts() {
-        RegistryState state = member.registry().now();
+        RegistryState state = registry.now();
         List<String> keys = new ArrayList<>(
                 backup.keys(Kind.IMAGES, Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS, Kind.DEPLOYMENTS));
         backup.volumes().keySet().forEach(name -> keys.add(Kind.VOLUMES.key(name)));
@@ -176,12 +201,10 @@ final class BackupRestorer {
 
     Buckets.RestoreResult run() throws IOException {
         prepare();
-        member.buckets().state().register(source);
-        await(member.catalog()
-                .change(
-                        "starting a restore",
-                        picture ->
-                                new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
+        bucketTier.state().register(source);
+        await(catalog.change(
+                "starting a restore",
+                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
         restoreEntries();
         restoreSubnet();
         Map<String, String> failures = new ConcurrentHashMap<>();
@@ -206,10 +229,9 @@ final class BackupRestorer {
                 .forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
         // The reserve would refuse the VMs in a cluster with fewer hosts.
         putMissing(List.of(RESERVE));
-        await(member.catalog()
-                .change(
-                        "finishing a restore",
-                        picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(STARTED)), null)));
+        await(catalog.change(
+                "finishing a restore",
+                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(STARTED)), null)));
         return result(List.of());
     }
 
@@ -259,17 +281,16 @@ final class BackupRestorer {
 
     private void putMissing(List<String> keys) {
         for (List<String> part : Batches.of(keys, ENTRIES_PER_CHANGE)) {
-            await(member.registry()
-                    .change(
-                            "restoring a backup",
-                            state -> new Change<>(
-                                    part.stream().map(state::unchanged).toList(), putsOfMissing(part, state), null)));
+            await(registry.change(
+                    "restoring a backup",
+                    state -> new Change<>(
+                            part.stream().map(state::unchanged).toList(), putsOfMissing(part, state), null)));
         }
     }
 
     /** Returns the writes of the backup's entries with these keys that the cluster lacks. */
     private List<Op> putsOfMissing(List<String> keys, RegistryState state) {
-        RestoredSecrets secrets = secrets(member.catalog().now());
+        RestoredSecrets secrets = secrets(catalog.now());
         return keys.stream()
                 .filter(key ->
                         backup.entries().containsKey(key) && state.get(key).isEmpty())
@@ -285,13 +306,12 @@ final class BackupRestorer {
         }
         try {
             ClusterSubnet subnet = ClusterSubnet.parse(Json.read(saved, String.class));
-            await(member.catalog()
-                    .change(
-                            "restoring network-subnet",
-                            picture -> picture.find(Kind.SETTINGS, ClusterSetting.NETWORK_SUBNET.label())
-                                            .isPresent()
-                                    ? new Change<>(List.of(), List.of(), null)
-                                    : NetworkClaims.setSubnet(picture, subnet, null)));
+            await(catalog.change(
+                    "restoring network-subnet",
+                    picture -> picture.find(Kind.SETTINGS, ClusterSetting.NETWORK_SUBNET.label())
+                                    .isPresent()
+                            ? new Change<>(List.of(), List.of(), null)
+                            : NetworkClaims.setSubnet(picture, subnet, null)));
         } catch (ClusterException | CompletionException e) {
             warnings.add("this cluster keeps its own network-subnet: " + Causes.text(e));
         }
@@ -313,15 +333,14 @@ final class BackupRestorer {
     }
 
     private void replaceVolume(String name, VolumeEntry expected, VolumeEntry next) {
-        await(member.catalog()
-                .change(
-                        "restoring volume " + name,
-                        picture -> new Change<>(
-                                List.of(picture.unchanged(Kind.VOLUMES, name)),
-                                Objects.equals(expected, picture.volumes().get(name))
-                                        ? List.of(Kind.VOLUMES.put(name, next))
-                                        : List.of(),
-                                null)));
+        await(catalog.change(
+                "restoring volume " + name,
+                picture -> new Change<>(
+                        List.of(picture.unchanged(Kind.VOLUMES, name)),
+                        Objects.equals(expected, picture.volumes().get(name))
+                                ? List.of(Kind.VOLUMES.put(name, next))
+                                : List.of(),
+                        null)));
     }
 
     /** Returns why each VM that could not be added was not, by name. */
@@ -379,7 +398,6 @@ final class BackupRestorer {
         });
         VmEntry vm = SecretReferences.withVersions(
                 hasKey ? pinned : pinned.with(pinned.spec().withRegions(null)), secrets(picture)::versionOf);
-        Leader leader = member.leader();
         return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts, replyTo))
                 .thenCompose(decision -> leader.follow(decision, progress -> {}))
                 .thenCompose(added -> starts ? requireSecrets(vm) : CompletableFuture.completedStage(null));
@@ -401,24 +419,21 @@ final class BackupRestorer {
     /** A guest starts without its secrets, but its command does not. The VM is removed, so that a repeated restore starts it. */
     private CompletionStage<Void> requireSecrets(VmEntry vm) {
         String name = vm.spec().name();
-        return member.catalog()
-                .current()
+        return catalog.current()
                 .thenApplyAsync(
-                        picture -> new RestoreChecks(member)
-                                .ofSecrets(
-                                        picture, vm.spec(), picture.placed(name).host()),
-                        member.blocking())
+                        picture -> restoreChecks.ofSecrets(
+                                picture, vm.spec(), picture.placed(name).host()),
+                        io)
                 .thenCompose(problem -> problem.isEmpty()
                         ? CompletableFuture.completedStage(null)
-                        : member.leader()
-                                .decide("removing " + name, replyTo -> new Remove(name, true, replyTo))
+                        : leader.decide("removing " + name, replyTo -> new Remove(name, true, replyTo))
                                 .thenAccept(removed -> {
                                     throw new ClusterException(ErrorCode.REFUSED, problem.get());
                                 }));
     }
 
     private Picture current() {
-        return await(member.catalog().current());
+        return await(catalog.current());
     }
 
     private static <T> T await(CompletionStage<T> stage) {

@@ -1,10 +1,10 @@
 package dev.stardust.ops.backup;
 
 import dev.stardust.chunk.s3.BackupStore;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Named;
 import java.io.IOException;
@@ -14,16 +14,18 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /** Writes, finds and removes the backups in a bucket. Methods block. */
-public record BackupService(Supplier<Member> node) {
+public record BackupService(Supplier<BucketTier> bucketTier, Supplier<BackupRunner> backupRunner) {
     public Buckets.BackupResult backUp(Buckets.BackupRequest request, Job job) throws IOException {
-        return BackupWriter.backUp(
-                node.get(),
-                new Buckets.BackupRequest(BucketService.normalize(request.url()), request.partial(), request.verify()),
-                job::progress);
+        return backupRunner
+                .get()
+                .backUp(
+                        new Buckets.BackupRequest(
+                                BucketService.normalize(request.url()), request.partial(), request.verify()),
+                        job::progress);
     }
 
     public List<BackupStore.Listed> backupsIn(String url) throws IOException {
-        return BackupStore.listAll(node.get().buckets().bucket(url));
+        return BackupStore.listAll(bucketTier.get().bucket(url));
     }
 
     /** Returns the backup with that name, or the latest if the name is null. */
@@ -49,17 +51,17 @@ public record BackupService(Supplier<Member> node) {
     }
 
     public Named remove(String url, String name) throws IOException {
-        Member member = node.get();
+        BackupRunner runner = backupRunner.get();
         String cluster = find(url, name).cluster();
-        if (!cluster.equals(member.identity().cluster())) {
+        if (!cluster.equals(runner.identity().cluster())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot remove backup " + name
                             + ": it belongs to another cluster. Once nothing needs that cluster's"
                             + " data, delete clusters/" + cluster + "/ with an S3 client");
         }
-        new BackupRepository(member, url).register(); // Garbage collection visits only the buckets in use.
-        ScheduledBackups.remove(member, url, name);
+        runner.repository(url).register(); // Garbage collection visits only the buckets in use.
+        runner.remove(url, name);
         return new Named(name);
     }
 }

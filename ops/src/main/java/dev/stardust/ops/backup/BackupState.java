@@ -28,14 +28,14 @@ import java.util.stream.Stream;
  * @param stopped the VMs that are restored without a start. Each also has a snapshot in {@code entries}
  * @param keyId the id of the cluster key, which persistent memory and secrets need; null if there is none
  */
-record BackupState(
+public record BackupState(
         Map<String, String> entries,
         Map<String, Volume> volumes,
         Map<String, VmEntry> vms,
         Map<String, VmEntry> stopped,
         String keyId,
         List<String> warnings) {
-    BackupState {
+    public BackupState {
         stopped = stopped == null ? Map.of() : stopped; // An older version saved these VMs only as snapshots.
     }
 

@@ -1,10 +1,11 @@
 package dev.stardust.ops.backup;
 
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BackupStore.LostChunkException;
 import dev.stardust.chunk.s3.BucketBackup;
-import dev.stardust.ops.member.Member;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.ops.resource.Buckets;
 import java.io.IOException;
 import java.time.Instant;
@@ -13,7 +14,8 @@ import java.util.stream.Stream;
 
 /** Captures a cluster and writes one backup of it. Blocks; the caller must hold back garbage collection. */
 final class BackupWriter {
-    private final Member member;
+    private final ChunkNode chunkNode;
+    private final BucketTier bucketTier;
     private final BackupStore store;
     private final boolean verify;
     private final Progress progress;
@@ -21,30 +23,22 @@ final class BackupWriter {
     private final Instant start = Instant.now();
     private long uploadedBytes;
 
-    private BackupWriter(Member member, BackupStore store, Buckets.BackupRequest request, Progress progress) {
-        this.member = member;
+    BackupWriter(
+            ChunkNode chunkNode,
+            BucketTier bucketTier,
+            BackupCapture capture,
+            BackupStore store,
+            boolean verify,
+            Progress progress) {
+        this.chunkNode = chunkNode;
+        this.bucketTier = bucketTier;
         this.store = store;
-        this.verify = request.verify();
+        this.verify = verify;
         this.progress = progress;
-        capture = new BackupCapture(member, request.partial());
+        this.capture = capture;
     }
 
-    /** Writes a backup to the request's URL, which must be normalized. */
-    static Buckets.BackupResult backUp(Member member, Buckets.BackupRequest request, Progress progress)
-            throws IOException {
-        BackupRepository target = new BackupRepository(member, request.url());
-        target.register(); // Fails before any guest is paused.
-        synchronized (member.buckets().backupLock()) {
-            Buckets.BackupResult result = new BackupWriter(member, target.store(), request, progress).run();
-            target.recordLatest();
-            member.keepers()
-                    .events()
-                    .add("cluster", "", "backup " + result.name() + " was written to " + request.url());
-            return result;
-        }
-    }
-
-    private Buckets.BackupResult run() throws IOException {
+    Buckets.BackupResult run() throws IOException {
         capture.run();
         try {
             return write();
@@ -59,7 +53,7 @@ final class BackupWriter {
         for (Map.Entry<String, BucketBackup> object :
                 capture.state().rootsByKey().entrySet()) {
             try {
-                uploadedBytes += store.upload(object.getValue(), member.chunks()::read, progress)
+                uploadedBytes += store.upload(object.getValue(), chunkNode::read, progress)
                         .uploadedBytes();
             } catch (LostChunkException e) {
                 capture.skip(object.getKey(), e);
@@ -70,8 +64,8 @@ final class BackupWriter {
     private Buckets.BackupResult write() throws IOException {
         BackupState state = capture.state();
         String name = BackupStore.nameAt(start) + (capture.isIncomplete() ? BackupStore.PARTIAL : "");
-        BackupStore.Written written = store.create(
-                name, state.toBackup(), member.chunks()::read, member.buckets().state(), progress, verify);
+        BackupStore.Written written =
+                store.create(name, state.toBackup(), chunkNode::read, bucketTier.state(), progress, verify);
         return new Buckets.BackupResult(
                 name,
                 written.bytes(),

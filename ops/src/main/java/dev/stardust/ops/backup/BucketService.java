@@ -7,9 +7,9 @@ import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.catalog.Catalog;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.Comparator;
@@ -20,7 +20,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Lists and detaches the buckets that the cluster uses. Detaching blocks. */
-public record BucketService(Supplier<Member> node) {
+public record BucketService(Supplier<Catalog> catalog, Supplier<BucketTier> bucketTier) {
     public static String normalize(String url) {
         try {
             return BucketUrl.parse(url, Map.of()).toString();
@@ -30,11 +30,11 @@ public record BucketService(Supplier<Member> node) {
     }
 
     public CompletionStage<Buckets.UsedBucket[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> usedBuckets());
+        return catalog.get().shown().thenApply(picture -> usedBuckets());
     }
 
     private Buckets.UsedBucket[] usedBuckets() {
-        BucketTier buckets = node.get().buckets();
+        BucketTier buckets = bucketTier.get();
         return buckets.all().stream()
                 .map(entry -> new Buckets.UsedBucket(
                         entry.url(),
@@ -49,7 +49,7 @@ public record BucketService(Supplier<Member> node) {
 
     public Named detach(Buckets.DetachRequest request, Job job) throws IOException {
         String url = normalize(request.url());
-        BucketTier buckets = node.get().buckets();
+        BucketTier buckets = bucketTier.get();
         buckets.state().catchUp();
         List<BucketEntry> entries =
                 buckets.all().stream().filter(entry -> entry.url().equals(url)).toList();
@@ -68,7 +68,7 @@ public record BucketService(Supplier<Member> node) {
                     "cannot detach " + url + ": it is this node's L4. Restart all nodes without --l4-url first");
         }
         if (entry.role() != Role.RESTORING
-                && ScheduledBackups.current(node.get())
+                && BackupSchedule.current(catalog.get())
                         .filter(schedule -> schedule.writesTo(url))
                         .isPresent()) {
             throw new ClusterException(

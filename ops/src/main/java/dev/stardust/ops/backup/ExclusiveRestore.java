@@ -5,8 +5,9 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Buckets.RestoreResult;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
@@ -31,7 +32,7 @@ final class ExclusiveRestore {
     private final AtomicReference<Run> running = new AtomicReference<>();
 
     /** Runs the restore. If this node is already restoring that backup, waits for that result instead. Blocks. */
-    RestoreResult run(Member member, BucketEntry source, FileWork<RestoreResult> restore) {
+    RestoreResult run(Identity identity, Catalog catalog, BucketEntry source, FileWork<RestoreResult> restore) {
         String backup = source.backup();
         Run own = new Run(source, new CompletableFuture<>());
         Run first = running.updateAndGet(other -> other == null ? own : other);
@@ -43,23 +44,23 @@ final class ExclusiveRestore {
         }
         if (first.equals(own)) {
             // The run is forgotten before its result is known, so that a retry after a failure starts a new run.
-            var unused = own.result().completeAsync(() -> runAsOwner(member, backup, restore), Runnable::run);
+            var unused =
+                    own.result().completeAsync(() -> runAsOwner(identity, catalog, backup, restore), Runnable::run);
         }
         return first.result().join();
     }
 
-    private RestoreResult runAsOwner(Member member, String backup, FileWork<RestoreResult> restore) {
-        String self = member.identity().hostId();
+    private RestoreResult runAsOwner(
+            Identity identity, Catalog catalog, String backup, FileWork<RestoreResult> restore) {
+        String self = identity.hostId();
         try {
-            member.catalog()
-                    .change("claiming a restore", picture -> claim(picture, self, backup))
+            catalog.change("claiming a restore", picture -> claim(picture, self, backup))
                     .toCompletableFuture()
                     .join();
             try {
                 return FileWork.done(restore);
             } finally {
-                member.catalog()
-                        .change("releasing a restore", picture -> release(picture, self))
+                catalog.change("releasing a restore", picture -> release(picture, self))
                         .exceptionally(failure -> {
                             LOG.warn("other hosts refuse restores until this node restarts or restores again", failure);
                             return null;

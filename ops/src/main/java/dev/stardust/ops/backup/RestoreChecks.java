@@ -1,17 +1,20 @@
 package dev.stardust.ops.backup;
 
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.chunk.s3.BucketEntry;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.ops.cluster.TierService;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.TierQueries;
+import dev.stardust.ops.tier.TierQueries;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -27,7 +30,8 @@ import java.util.TreeMap;
 import java.util.function.Function;
 
 /** Finds out why this cluster could not restore a backup. It changes nothing. Methods block. */
-record RestoreChecks(Member member) {
+public record RestoreChecks(
+        Catalog catalog, HostDesk hostDesk, ChunkNode chunkNode, BucketTier bucketTier, TierService tierService) {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final long MIB = 1 << 20;
 
@@ -64,8 +68,7 @@ record RestoreChecks(Member member) {
             return Optional.of(
                     "host " + name + " runs an older Stardust, which cannot check secrets: upgrade it first");
         }
-        VmReply reply = member.hostDesk()
-                .tell(
+        VmReply reply = hostDesk.tell(
                         host,
                         vm.name(),
                         TIMEOUT,
@@ -86,15 +89,14 @@ record RestoreChecks(Member member) {
             problems.add(survey.lostChunks()
                     + " chunks are missing or damaged in the bucket. Choose another backup with --backup");
         }
-        if (member.buckets().all().stream().anyMatch(bucket -> bucket.role() == BucketEntry.Role.TIER)) {
+        if (bucketTier.all().stream().anyMatch(bucket -> bucket.role() == BucketEntry.Role.TIER)) {
             return problems; // The hosts evict what does not fit.
         }
-        Picture picture = member.catalog().now();
+        Picture picture = catalog.now();
         long freeBytes = 0;
         for (String host : picture.living()) {
-            TierQueries.Response tiers = new TierService(() -> member)
-                    .ask(picture, host, null, List.of())
-                    .join();
+            TierQueries.Response tiers =
+                    tierService.ask(picture, host, null, List.of()).join();
             if (tiers.freeBytes() == null) {
                 problems.add("host " + picture.hostName(host)
                         + " runs an older Stardust, which does not report its free space: upgrade it first");
@@ -104,7 +106,7 @@ record RestoreChecks(Member member) {
         }
         long neededBytes = survey.bytes()
                 * Math.min(
-                        member.chunks().currentRing().snapshot().replication(),
+                        chunkNode.currentRing().snapshot().replication(),
                         picture.living().size());
         if (neededBytes > freeBytes) {
             problems.add("the data needs " + neededBytes / MIB + " MiB with its replicas, but the hosts have "

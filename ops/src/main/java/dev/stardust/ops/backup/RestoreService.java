@@ -4,12 +4,16 @@ import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.chunk.s3.BucketEntry;
 import dev.stardust.chunk.s3.BucketEntry.Role;
+import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Buckets;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import java.io.IOException;
 import java.util.List;
@@ -17,23 +21,47 @@ import java.util.function.Supplier;
 
 /** Chooses and checks the backup of a restore request, and previews or restores it. Blocks. */
 public final class RestoreService {
-    private final Supplier<Member> node;
+    private final Supplier<Identity> identity;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<RaftRegistry> registry;
+    private final Supplier<BucketTier> bucketTier;
+    private final Supplier<BackupRestorer.Factory> restorers;
+    private final Supplier<RestoreChecks> restoreChecks;
+    private final Supplier<EventLog> eventLog;
     private final BackupService backups;
     private final ExclusiveRestore restores = new ExclusiveRestore();
 
-    public RestoreService(Supplier<Member> node, BackupService backups) {
-        this.node = node;
+    public RestoreService(
+            Supplier<Identity> identity,
+            Supplier<Catalog> catalog,
+            Supplier<RaftRegistry> registry,
+            Supplier<BucketTier> bucketTier,
+            Supplier<BackupRestorer.Factory> restorers,
+            Supplier<RestoreChecks> restoreChecks,
+            Supplier<EventLog> eventLog,
+            BackupService backups) {
+        this.identity = identity;
+        this.catalog = catalog;
+        this.registry = registry;
+        this.bucketTier = bucketTier;
+        this.restorers = restorers;
+        this.restoreChecks = restoreChecks;
+        this.eventLog = eventLog;
         this.backups = backups;
     }
 
     public Buckets.RestoreResult restore(Buckets.RestoreRequest request, Job job) throws IOException {
-        Member member = node.get();
+        Identity identity = this.identity.get();
+        Catalog catalog = this.catalog.get();
+        RaftRegistry registry = this.registry.get();
+        BucketTier bucketTier = this.bucketTier.get();
+        BackupRestorer.Factory restorers = this.restorers.get();
+        RestoreChecks restoreChecks = this.restoreChecks.get();
+        EventLog eventLog = this.eventLog.get();
         String url = BucketService.normalize(request.url());
-        member.catalog().now().requireLevel(HostEntry.STORAGE_LEVEL);
+        catalog.now().requireLevel(HostEntry.STORAGE_LEVEL);
         BackupStore.Listed listed = backups.find(url, request.backup());
-        if (!listed.encrypted()
-                && KeyEntries.isEncryptionStarted(member.registry().now())
-                && !request.allowUnencrypted()) {
+        if (!listed.encrypted() && KeyEntries.isEncryptionStarted(registry.now()) && !request.allowUnencrypted()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot restore backup " + listed.name()
@@ -41,19 +69,19 @@ public final class RestoreService {
                             + " bucket could have written it. Choose another with --backup, or add --allow-unencrypted");
         }
         BucketEntry source = new BucketEntry(Role.RESTORING, url, listed.cluster(), listed.name());
-        BackupStore store = new BackupStore(member.buckets().repository(source));
+        BackupStore store = new BackupStore(bucketTier.repository(source));
         BucketBackup backup = store.read(listed);
-        BackupRestorer restorer = new BackupRestorer(member, source, BackupState.of(backup));
+        BackupRestorer restorer = restorers.create(source, BackupState.of(backup));
         if (!request.confirmed()) {
-            return restorer.preview(request.check() ? new RestoreChecks(member).ofData(store, backup) : List.of());
+            return restorer.preview(request.check() ? restoreChecks.ofData(store, backup) : List.of());
         }
-        Buckets.RestoreResult result = restores.run(member, source, () -> {
+        Buckets.RestoreResult result = restores.run(identity, catalog, source, () -> {
             Buckets.RestoreResult restored = restorer.run();
-            member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);
+            eventLog.add("cluster", "", "backup " + listed.name() + " was restored from " + url);
             return restored;
         });
         if (request.download()) {
-            member.buckets().download(source, job::progress);
+            bucketTier.download(source, job::progress);
         }
         return result;
     }

@@ -1,10 +1,11 @@
 package dev.stardust.ops.backup;
 
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.member.BackupSchedule;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Buckets;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -16,14 +17,14 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /** Reads and changes the schedule that {@link ScheduledBackups} follows. */
-public record ScheduleService(Supplier<Member> node) {
+public record ScheduleService(Supplier<Identity> identity, Supplier<Catalog> catalog, Supplier<BucketTier> bucketTier) {
     private static final int DEFAULT_KEEP_LAST = 7;
 
     /** Keeps the names of the retained backups within one value of the cluster state. */
     private static final int MAX_KEPT = 500;
 
     public CompletionStage<Buckets.Schedule> schedule() {
-        return node.get().catalog().shown().thenApply(this::describeSchedule);
+        return catalog.get().shown().thenApply(this::describeSchedule);
     }
 
     /** Blocks. */
@@ -48,19 +49,18 @@ public record ScheduleService(Supplier<Member> node) {
                 request.keepDaily(),
                 request.partial(),
                 request.verify());
-        node.get().catalog().now().requireLevel(HostEntry.BACKUP_LEVEL); // Any host may become the leader.
-        new BackupRepository(node.get(), settings.url()).register();
+        catalog.get().now().requireLevel(HostEntry.BACKUP_LEVEL); // Any host may become the leader.
+        new BackupRepository(identity.get(), catalog.get(), bucketTier.get(), settings.url()).register();
         return changeSchedule(before -> Optional.of(BackupSchedule.of(settings, before, System.currentTimeMillis())));
     }
 
     private Buckets.Schedule changeSchedule(UnaryOperator<Optional<BackupSchedule>> change) {
-        BackupSchedule.update(node.get().catalog(), change);
-        return describeSchedule(
-                node.get().catalog().current().toCompletableFuture().join());
+        BackupSchedule.update(catalog.get(), change);
+        return describeSchedule(catalog.get().current().toCompletableFuture().join());
     }
 
     private Buckets.Schedule describeSchedule(Picture picture) {
-        String latest = node.get().buckets().state().latestBackup().orElse(null);
+        String latest = bucketTier.get().state().latestBackup().orElse(null);
         return BackupSchedule.in(picture)
                 .map(schedule -> new Buckets.Schedule(
                         schedule.settings(),

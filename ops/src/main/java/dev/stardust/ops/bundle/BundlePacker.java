@@ -3,20 +3,25 @@ package dev.stardust.ops.bundle;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.KeyWrapper;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Chunks;
 import dev.stardust.ops.resource.Bundles.Contents;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.bundle.ChunkBatch;
 import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -24,6 +29,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmPolicy;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
 import java.io.IOException;
@@ -35,10 +41,19 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Prepares a VM or snapshot for a bundle, and serves its chunks. The client writes the file, so signing keys and passwords never reach the node. */
-public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker jobs) {
+public record BundlePacker(
+        Settings settings,
+        Supplier<Catalog> catalog,
+        Supplier<HostDesk> hostDesk,
+        Supplier<SnapshotDesk> snapshots,
+        Supplier<ChunkNode> chunkNode,
+        Supplier<KeyWrapper> keys,
+        Supplier<FileExecutor> io,
+        JobTracker jobs) {
     public CompletionStage<Contents> pack(Bundles.Pack request) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        ChunkNode chunkNode = this.chunkNode.get();
+        FileExecutor io = this.io.get();
+        return catalog.get().current().thenCompose(picture -> {
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
             if (snapshot == null && !picture.vms().containsKey(request.of())) {
                 throw new ClusterException(
@@ -49,8 +64,7 @@ public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker 
             ResolvedSpec vm = snapshot != null
                     ? snapshot.whole(request.of())
                     : picture.vms().get(request.of()).spec();
-            return member.withFiles(() ->
-                            new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
+            return io.submit(() -> new BootFileStore(settings.name(), chunkNode.tier()).stored(vm))
                     .thenCompose(stored -> snapshot != null
                             ? packSnapshot(request, snapshot, stored)
                             : collectGarbage(request, picture)
@@ -61,13 +75,13 @@ public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker 
     private CompletionStage<Contents> packSnapshot(Bundles.Pack request, SnapshotEntry snapshot, ResolvedSpec saved) {
         CompletionStage<ResolvedSpec> plain = saved.memory() == null || Boolean.FALSE.equals(request.memory())
                 ? CompletableFuture.completedStage(saved)
-                : node.get().withFiles(() -> withoutPatches(saved));
+                : io.get().submit(() -> withoutPatches(saved));
         return plain.thenCompose(vm -> contents(request, vm, snapshot.policy(), snapshot.made()));
     }
 
     /** Below its patches, an incremental snapshot has pages that the guest has overwritten, such as erased secrets. */
     private ResolvedSpec withoutPatches(ResolvedSpec saved) throws IOException {
-        ChunkTier ring = node.get().chunks().tier();
+        ChunkTier ring = chunkNode.get().tier();
         PatchedManifest memory = PatchedManifest.read(ChunkId.ofHex(saved.memory()), ring);
         if (memory.patches().count() == 0) {
             return saved;
@@ -79,7 +93,7 @@ public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker 
 
     private CompletionStage<Void> collectGarbage(Bundles.Pack request, Picture picture) {
         return GcRequest.beforeSave(
-                GcPolicy.PACK, node.get().hostDesk(), picture, request.of(), !Boolean.FALSE.equals(request.memory()));
+                GcPolicy.PACK, hostDesk.get(), picture, request.of(), !Boolean.FALSE.equals(request.memory()));
     }
 
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
@@ -91,8 +105,8 @@ public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker 
         new BundleRegions(request).requirePackable(picture, now);
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
         // Quiesce the guest, because disks without their memory must be consistent by themselves.
-        return node.get()
-                .snapshots()
+        return snapshots
+                .get()
                 .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
                 .thenCompose(saved -> contents(
                         request,
@@ -126,14 +140,19 @@ public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker 
                 ? jobs.run(
                         Limit.BUNDLE_FILE,
                         () -> FileWork.done(() -> new BundleRegions(request)
-                                .contents(vm, saved.extras().regions(), node.get(), Member.temporary(settings))))
+                                .contents(
+                                        vm,
+                                        saved.extras().regions(),
+                                        chunkNode.get(),
+                                        keys.get(),
+                                        DataLayout.temporary(settings.data()))))
                 : CompletableFuture.completedStage(new Contents(Json.tree(vm)));
     }
 
     public CompletionStage<Chunks> chunks(byte[] asked) {
-        Member member = node.get();
-        ChunkTier ring = member.chunks().tier();
+        FileExecutor io = this.io.get();
+        ChunkTier ring = chunkNode.get().tier();
         List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
-        return ring.bring(ids).thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
+        return ring.bring(ids).thenCompose(here -> io.submit(() -> new Chunks(ChunkBatch.answer(ids, ring))));
     }
 }

@@ -9,7 +9,6 @@ import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
@@ -18,6 +17,7 @@ import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.BundleKey;
 import dev.stardust.vm.bundle.PackedVm;
 import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -36,23 +36,22 @@ import java.util.function.Supplier;
 /** Opens and decrypts bundles, and checks that this cluster trusts and supports them. */
 public final class BundleReader {
     private final Settings settings;
-    private final Supplier<Member> node;
+    private final Supplier<Catalog> catalog;
     private final JobTracker jobs;
     private final HttpAccess web;
     private KeyEnvelope envelope;
 
-    public BundleReader(Settings settings, Supplier<Member> node, JobTracker jobs, HttpAccess web) {
+    public BundleReader(Settings settings, Supplier<Catalog> catalog, JobTracker jobs, HttpAccess web) {
         this.settings = settings;
-        this.node = node;
+        this.catalog = catalog;
         this.jobs = jobs;
         this.web = web;
     }
 
     public CompletionStage<Checked> check(Bundles.File request) {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
         String path = readable(request.path());
-        return member.catalog()
-                .shown()
+        return catalog.shown()
                 .thenCompose(picture -> reading(path, () -> {
                     try (BundleFile file = BundleFile.open(path, web)) {
                         Signer known = file.signerOf(signers());
@@ -141,10 +140,9 @@ public final class BundleReader {
     }
 
     <T> CompletionStage<T> opened(Bundles.Import request, Use<T> use) {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
         String path = readable(request.path());
-        return member.catalog()
-                .current()
+        return catalog.current()
                 .thenCompose(picture -> reading(path, () -> {
                     try (BundleFile file = BundleFile.open(path, web)) {
                         requireTrust(file, request);

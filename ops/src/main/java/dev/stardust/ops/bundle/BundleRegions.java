@@ -1,9 +1,10 @@
 package dev.stardust.ops.bundle;
 
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.KeyEnvelope;
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.vm.bundle.PackedVm;
 import dev.stardust.vm.catalog.Json;
@@ -45,14 +46,15 @@ record BundleRegions(Bundles.Pack request) {
      * Returns the response for a saved VM with regions. They are encrypted again, because the saved file has the VM's
      * own key and older content. Blocks.
      */
-    Bundles.Contents contents(PackedVm vm, StoredSave saved, Member member, Path temporary) throws IOException {
+    Bundles.Contents contents(PackedVm vm, StoredSave saved, ChunkNode chunkNode, KeyWrapper keys, Path temporary)
+            throws IOException {
         requireProtection();
         if (!request.encrypted()) {
             return new Bundles.Contents(Json.tree(vm.withRegions(StoredSave.EMPTY)));
         }
-        StoredSave copy = new StoredSaves(member.chunks().tier(), member.keys(), temporary).reencrypt(saved);
+        StoredSave copy = new StoredSaves(chunkNode.tier(), keys, temporary).reencrypt(saved);
         return new Bundles.Contents(
                 Json.tree(vm.withRegions(copy)),
-                KeyEnvelope.sealKey(member.keys().unwrap(copy.key(), copy.manifest()), request.offer()));
+                KeyEnvelope.sealKey(keys.unwrap(copy.key(), copy.manifest()), request.offer()));
     }
 }

@@ -2,25 +2,30 @@ package dev.stardust.ops.bundle;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.security.KeyWrapper;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.image.PublishedImages;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.snapshot.VmCloner;
 import dev.stardust.ops.snapshot.VmRestorer;
+import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.BundleIntake;
 import dev.stardust.vm.bundle.BundleSupply;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -36,16 +41,38 @@ import java.util.function.Supplier;
 public final class BundleRunner {
     private final Settings settings;
     private final UploadStore uploads;
-    private final Supplier<Member> node;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<HostDesk> hostDesk;
+    private final Supplier<Leader> leader;
+    private final Supplier<SnapshotDesk> snapshots;
+    private final Supplier<ChunkNode> chunkNode;
+    private final Supplier<KeyWrapper> keys;
+    private final Supplier<FileExecutor> io;
     private final BundleReader reader;
     private final VmStarter starter;
     private final BundleIntake forRuns = new BundleIntake();
 
     public BundleRunner(
-            Settings settings, UploadStore uploads, Supplier<Member> node, BundleReader reader, VmStarter starter) {
+            Settings settings,
+            UploadStore uploads,
+            Supplier<Catalog> catalog,
+            Supplier<HostDesk> hostDesk,
+            Supplier<Leader> leader,
+            Supplier<SnapshotDesk> snapshots,
+            Supplier<ChunkNode> chunkNode,
+            Supplier<KeyWrapper> keys,
+            Supplier<FileExecutor> io,
+            BundleReader reader,
+            VmStarter starter) {
         this.settings = settings;
         this.uploads = uploads;
-        this.node = node;
+        this.catalog = catalog;
+        this.hostDesk = hostDesk;
+        this.leader = leader;
+        this.snapshots = snapshots;
+        this.chunkNode = chunkNode;
+        this.keys = keys;
+        this.io = io;
         this.reader = reader;
         this.starter = starter;
     }
@@ -57,12 +84,15 @@ public final class BundleRunner {
                 request.vm() instanceof ObjectNode given ? given.deepCopy() : JsonNodeFactory.instance.objectNode();
         return reader.opened(source, bundle -> run(bundle, vm, job))
                 .thenCompose(started -> started)
-                .thenApplyAsync(
-                        plan -> deleteUpload(request.path(), plan), node.get().blocking());
+                .thenApplyAsync(plan -> deleteUpload(request.path(), plan), io.get());
     }
 
     private CompletionStage<Plan> run(BundleReader.Opened bundle, ObjectNode wanted, Job job) throws IOException {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
+        HostDesk hostDesk = this.hostDesk.get();
+        Leader leader = this.leader.get();
+        ChunkNode chunkNode = this.chunkNode.get();
+        KeyWrapper keys = this.keys.get();
         Picture picture = bundle.picture();
         ResolvedSpec packed = bundle.vm().vm();
         String name = wanted.path("name").asText(packed.name());
@@ -82,17 +112,17 @@ public final class BundleRunner {
                             + " packed with --disk-only");
         }
         wanted.put("name", name).put("base", packed.name());
-        SnapshotEntry snapshot = bundle.snapshot(member.keys());
+        SnapshotEntry snapshot = bundle.snapshot(keys);
         String root = bundle.file().root();
 
         if (forRuns.knows(root, bundle.vm()) || !loadsLazily(bundle)) {
-            forRuns.take(root, bundle.contents(), bundle.vm(), member.chunks().tier(), job::progress);
+            forRuns.take(root, bundle.contents(), bundle.vm(), chunkNode.tier(), job::progress);
             return starter.run(wanted, snapshot, job);
         }
-        try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), member.chunks())) {
+        try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), chunkNode)) {
             supply.offer();
             CompletableFuture<Plan> started = starter.run(wanted, snapshot, job).toCompletableFuture();
-            new LazyBundleRun(member, picture, name, packed, job).readWhileStarting(supply, started);
+            new LazyBundleRun(catalog, hostDesk, leader, picture, name, packed, job).readWhileStarting(supply, started);
             forRuns.note(root, bundle.vm());
             return started;
         }
@@ -113,12 +143,12 @@ public final class BundleRunner {
                             bundle.picture(),
                             request.name() == null ? bundle.vm().vm().name() : request.name());
                     // Copy every chunk, which also repairs hosts that lack their replicas.
-                    bundle.contents().copy(bundle.vm(), node.get().chunks().tier(), job::progress);
-                    return bundle.snapshot(node.get().keys());
+                    bundle.contents().copy(bundle.vm(), chunkNode.get().tier(), job::progress);
+                    return bundle.snapshot(keys.get());
                 })
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
-                    return node.get().snapshots().register("registering snapshot " + name, picture -> {
+                    return snapshots.get().register("registering snapshot " + name, picture -> {
                         SnapshotDesk.requireNew(picture, name);
                         return new Change<>(
                                 List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
@@ -126,8 +156,7 @@ public final class BundleRunner {
                                 new Named(name));
                     });
                 })
-                .thenApplyAsync(
-                        named -> deleteUpload(request.path(), named), node.get().blocking());
+                .thenApplyAsync(named -> deleteUpload(request.path(), named), io.get());
     }
 
     /** Deletes the bundle file if it was uploaded for this request. */

@@ -1,11 +1,13 @@
 package dev.stardust.ops.bundle;
 
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.VolumeRemoval;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.bundle.BundleSupply;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
@@ -20,7 +22,8 @@ import java.util.concurrent.CompletionStage;
  * Supervises a VM that starts while its bundle is still being read (lazy loading). The job finishes when both the start
  * and the read are done. If the bundle turns out to be corrupt, the VM is removed.
  */
-record LazyBundleRun(Member member, Picture before, String vm, ResolvedSpec packed, Job job) {
+record LazyBundleRun(
+        Catalog catalog, HostDesk hostDesk, Leader leader, Picture before, String vm, ResolvedSpec packed, Job job) {
     /** Blocks until the bundle has been read. Throws if the start has failed by then. */
     void readWhileStarting(BundleSupply supply, CompletableFuture<Plan> start) throws IOException {
         var unused = start.thenAccept(job::partial);
@@ -28,7 +31,7 @@ record LazyBundleRun(Member member, Picture before, String vm, ResolvedSpec pack
             supply.finish(
                     job::progress,
                     () -> start.isCompletedExceptionally()
-                            && !member.catalog().now().vms().containsKey(vm));
+                            && !catalog.now().vms().containsKey(vm));
         } catch (CancellationException e) {
             start.join();
         } catch (IOException | RuntimeException e) {
@@ -43,7 +46,7 @@ record LazyBundleRun(Member member, Picture before, String vm, ResolvedSpec pack
     }
 
     private CompletionStage<String> removeVm() {
-        return member.catalog().current().thenCompose(picture -> {
+        return catalog.current().thenCompose(picture -> {
             VmEntry entry = picture.vms().get(vm);
             // Another VM may have taken the name by now.
             if (entry == null
@@ -51,12 +54,10 @@ record LazyBundleRun(Member member, Picture before, String vm, ResolvedSpec pack
                     || !Objects.equals(entry.spec().memory(), packed.memory())) {
                 return CompletableFuture.completedStage("");
             }
-            CompletionStage<?> gone =
-                    member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo));
+            CompletionStage<?> gone = leader.decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo));
             for (VolumeMount volume : entry.spec().extras().volumes()) {
                 if (!before.volumes().containsKey(volume.name())) {
-                    gone = gone.thenCompose(
-                            done -> VolumeRemoval.remove(member.catalog(), member.hostDesk(), volume.name()));
+                    gone = gone.thenCompose(done -> VolumeRemoval.remove(catalog, hostDesk, volume.name()));
                 }
             }
             return gone.thenApply(done -> "; VM " + vm + ", which had started, was removed");

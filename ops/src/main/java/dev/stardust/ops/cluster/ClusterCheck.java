@@ -1,10 +1,11 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.StoreChecks;
 import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.store.StoreChecks;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
@@ -21,13 +22,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Makes all hosts check their chunks now, and combines the results. */
-record ClusterCheck(Member member) {
+record ClusterCheck(Catalog catalog, Hosts actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final RetryPolicy POLL = RetryPolicy.everyMs(250);
 
     CompletionStage<Upkeep.Check> run() {
         String id = UUID.randomUUID().toString();
-        return member.catalog().current().thenCompose(picture -> {
+        return catalog.current().thenCompose(picture -> {
             picture.requireLevel(HostEntry.RESILIENCE_LEVEL);
             List<CompletableFuture<Upkeep.HostCheck>> hosts = picture.hosts().keySet().stream()
                     .sorted(Comparator.comparing(picture::hostName))
@@ -50,13 +51,13 @@ record ClusterCheck(Member member) {
         return POLL.repeatUntil(
                         (StoreChecks.Response response) -> response.result() != null,
                         () -> StoreChecks.ask(
-                                member, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
+                                catalog, actors, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
                 .handle((response, failure) ->
                         failure == null ? response.result() : unchecked.apply(Causes.text(failure)));
     }
 
     private Upkeep.Check combine(List<Upkeep.HostCheck> hosts) {
-        Picture picture = member.catalog().now();
+        Picture picture = catalog.now();
         List<String> lost = hosts.stream()
                 .flatMap(host -> host.lost().stream())
                 .distinct()

@@ -4,11 +4,12 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Upkeep.Setting;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.CpuBaseline;
@@ -26,9 +27,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Reads and changes cluster settings and host labels, and resets the cluster key. */
-public record ClusterSettings(Supplier<Member> node) {
+public record ClusterSettings(Supplier<Catalog> catalog, Supplier<RaftRegistry> registry) {
     public CompletionStage<Setting[]> settings() {
-        return node.get().catalog().shown().thenApply(picture -> Stream.of(ClusterSetting.values())
+        return catalog.get().shown().thenApply(picture -> Stream.of(ClusterSetting.values())
                 .map(setting -> new Setting(setting.label(), setting.in(picture)))
                 .toArray(Setting[]::new));
     }
@@ -37,18 +38,16 @@ public record ClusterSettings(Supplier<Member> node) {
         Op write = setting.set(value);
         if (setting == ClusterSetting.NETWORK_SUBNET) {
             ClusterSubnet subnet = ClusterSubnet.parse(value);
-            return node.get()
-                    .catalog()
+            return catalog.get()
                     .change(
                             "setting " + setting.label(),
                             picture -> NetworkClaims.setSubnet(
                                     picture, subnet, new Setting(setting.label(), subnet.toString())));
         }
         if (setting.levelFor(value) > 0) {
-            node.get().catalog().now().requireLevel(setting.levelFor(value));
+            catalog.get().now().requireLevel(setting.levelFor(value));
         }
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .change(
                         "setting " + setting.label(),
                         picture -> new Change<>(
@@ -72,7 +71,7 @@ public record ClusterSettings(Supplier<Member> node) {
     }
 
     public CompletionStage<Upkeep.Labels> label(String name, Map<String, String> changes) {
-        return node.get().catalog().change("labelling host " + name, picture -> {
+        return catalog.get().change("labelling host " + name, picture -> {
             String host = picture.hostNamed(name);
             Map<String, String> labels = new TreeMap<>(
                     picture.find(Kind.LABELS, host).map(HostLabels::labels).orElse(Map.of()));
@@ -97,11 +96,9 @@ public record ClusterSettings(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> resetKey() {
-        Member member = node.get();
-        return member.registry()
-                .change(
-                        "resetting the cluster key",
-                        state -> KeyEntries.reset(state, member.catalog().now()::hostName))
+        Catalog catalog = this.catalog.get();
+        return registry.get()
+                .change("resetting the cluster key", state -> KeyEntries.reset(state, catalog.now()::hostName))
                 .thenApply(Named::new);
     }
 }

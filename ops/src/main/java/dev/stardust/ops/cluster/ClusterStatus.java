@@ -1,14 +1,19 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.ring.RingSnapshot;
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.ops.host.Liveness;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.scheduler.placement.LossPlan;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
@@ -28,34 +33,47 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Reports the cluster's leader, size and replication progress. */
-public record ClusterStatus(Supplier<Member> node) {
+public record ClusterStatus(
+        Supplier<Identity> identity,
+        Supplier<Catalog> catalog,
+        Supplier<RaftRegistry> registry,
+        Supplier<Liveness> liveness,
+        Supplier<TlsStage> tlsStage,
+        Supplier<ChunkNode> chunkNode) {
     /** The plans for the loss of each host take too long for the thread that reads the cluster state. */
     private static final Lane LANE = Background.shared().lane("cluster-status", 2);
 
-    public static CompletionStage<Picture> shown(Member member, boolean cutOff) {
-        return cutOff
-                ? CompletableFuture.completedStage(member.catalog().now())
-                : member.catalog().shown();
+    public static CompletionStage<Picture> shown(Catalog catalog, boolean cutOff) {
+        return cutOff ? CompletableFuture.completedStage(catalog.now()) : catalog.shown();
     }
 
     public CompletionStage<Cluster> cluster() {
-        Member member = node.get();
-        boolean cutOff = member.lacksMajority();
-        return shown(member, cutOff).thenApplyAsync(picture -> describe(member, picture, cutOff), LANE);
+        Identity identity = this.identity.get();
+        Catalog catalog = this.catalog.get();
+        RaftRegistry registry = this.registry.get();
+        TlsStage tlsStage = this.tlsStage.get();
+        ChunkNode chunkNode = this.chunkNode.get();
+        boolean cutOff = liveness.get().lacksMajority();
+        return shown(catalog, cutOff)
+                .thenApplyAsync(picture -> describe(identity, registry, tlsStage, chunkNode, picture, cutOff), LANE);
     }
 
-    private static Cluster describe(Member member, Picture picture, boolean cutOff) {
-        StoreStats stats = member.store().stats();
-        Optional<RingSnapshot> ring =
-                member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
+    private static Cluster describe(
+            Identity identity,
+            RaftRegistry registry,
+            TlsStage tlsStage,
+            ChunkNode chunkNode,
+            Picture picture,
+            boolean cutOff) {
+        StoreStats stats = chunkNode.store().stats();
+        Optional<RingSnapshot> ring = registry.now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
         return new Cluster(
-                member.identity().cluster(),
-                member.registry()
-                        .leader()
+                identity.cluster(),
+                registry.leader()
                         .filter(known -> !cutOff)
                         .map(picture::hostName)
                         .orElse(Nodes.NO_LEADER),
-                member.registry().leaderTerm().orElse(0),
+                registry.leaderTerm().orElse(0),
                 picture.hosts().size(),
                 picture.living().size(),
                 picture.vms().size(),
@@ -65,12 +83,12 @@ public record ClusterStatus(Supplier<Member> node) {
                 ring.map(RingSnapshot::epoch).orElse(null),
                 ring.map(RingSnapshot::replication).orElse(null),
                 ring.map(now -> copying(picture, CopyEntry.due(now, picture))).orElse(null),
-                member.speaksTls(),
-                ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                tlsStage != TlsStage.PLAIN,
+                ring.map(now -> singleCopies(identity, registry, chunkNode, picture, CopyEntry.due(now, picture)))
                         .orElse(null),
                 picture.full().stream().map(picture::hostName).sorted().toList(),
-                switching(member, picture),
-                losses(picture, member.registry().voters()),
+                switching(tlsStage, picture),
+                losses(picture, registry.voters()),
                 CpuBaseline.difference(picture).orElse(null));
     }
 
@@ -99,12 +117,12 @@ public record ClusterStatus(Supplier<Member> node) {
     }
 
     /** Returns the hosts that still accept plain text, or null unless a switch to TLS is unfinished. */
-    private static List<Nodes.Switching> switching(Member member, Picture picture) {
+    private static List<Nodes.Switching> switching(TlsStage tlsStage, Picture picture) {
         if (picture.find(Kind.SETTINGS, Kind.SECURED_BY).isEmpty()) {
             return null;
         }
         // An older version reports no stage. If it is alive while this node rejects plain text, it must be using TLS.
-        Set<String> secure = member.tlsStage().takesPlainText() ? Set.of() : picture.living();
+        Set<String> secure = tlsStage.takesPlainText() ? Set.of() : picture.living();
         List<Nodes.Switching> behind = picture.hosts().entrySet().stream()
                 .filter(host -> host.getValue().tls() != null || !secure.contains(host.getKey()))
                 .map(Map.Entry::getValue)
@@ -116,9 +134,10 @@ public record ClusterStatus(Supplier<Member> node) {
     }
 
     /** Adds up the counts that the hosts reported, without reading any chunk. */
-    private static Nodes.SingleCopies singleCopies(Member member, Picture picture, CopyEntry due) {
-        if (picture.living().equals(Set.of(member.identity().hostId()))) {
-            return new Nodes.SingleCopies(member.store().stats().chunks(), List.of());
+    private static Nodes.SingleCopies singleCopies(
+            Identity identity, RaftRegistry registry, ChunkNode chunkNode, Picture picture, CopyEntry due) {
+        if (picture.living().equals(Set.of(identity.hostId()))) {
+            return new Nodes.SingleCopies(chunkNode.store().stats().chunks(), List.of());
         }
         long chunks = 0;
         List<String> uncounted = new ArrayList<>();
@@ -126,7 +145,7 @@ public record ClusterStatus(Supplier<Member> node) {
             if (picture.find(Kind.COPIES, host)
                     .filter(told -> told.percentOf(due) == 100)
                     .isEmpty()) {
-                OptionalLong told = SingleCount.toldBy(host, member.registry().now(), due);
+                OptionalLong told = SingleCount.toldBy(host, registry.now(), due);
                 chunks += told.orElse(0);
                 if (told.isEmpty()) {
                     uncounted.add(picture.hostName(host));

@@ -3,9 +3,10 @@ package dev.stardust.ops.cluster;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Usage;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.HostEntry;
@@ -33,13 +34,15 @@ import java.util.stream.Stream;
 final class DiskUsage {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    private final Member member;
+    private final Hosts actors;
+    private final ChunkNode chunkNode;
     private final Picture picture;
     private final List<String> warnings = new ArrayList<>();
     private final Map<String, Long> manifestBytes = new HashMap<>();
 
-    DiskUsage(Member member, Picture picture) {
-        this.member = member;
+    DiskUsage(Hosts actors, ChunkNode chunkNode, Picture picture) {
+        this.actors = actors;
+        this.chunkNode = chunkNode;
         this.picture = picture;
     }
 
@@ -71,7 +74,7 @@ final class DiskUsage {
         List<Usage.HostSpace> hosts = new ArrayList<>();
         reports.forEach((host, report) ->
                 hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes(), report.layerBytes())));
-        if (member.chunks().remote().isPresent()) {
+        if (chunkNode.remote().isPresent()) {
             warnings.add(
                     "chunks that are only in the bucket are not counted as stored, so the ratio can be too high. See 'stardust tier status'");
         }
@@ -94,8 +97,7 @@ final class DiskUsage {
             } else {
                 asked.put(
                         host.name(),
-                        member.hosts()
-                                .ask(id, HostUsage.NAME, TIMEOUT, "measuring disk usage", HostUsage.Measure::new));
+                        actors.ask(id, HostUsage.NAME, TIMEOUT, "measuring disk usage", HostUsage.Measure::new));
             }
         });
         Map<String, HostUsage.Report> reports = new TreeMap<>();
@@ -147,7 +149,7 @@ final class DiskUsage {
         if (root.isZero()) {
             return 0;
         }
-        ChunkTier ring = member.chunks().tier();
+        ChunkTier ring = chunkNode.tier();
         try {
             return (isMemory ? PatchedManifest.read(root, ring).extents() : ManifestStore.read(root, ring)).dataBytes();
         } catch (IOException e) {

@@ -1,10 +1,12 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.member.IncompleteHost;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Nodes.Host;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Overcommit;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -13,17 +15,20 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Lists the hosts of the cluster with their roles and states. */
-public record HostList(Supplier<Member> node) {
+public record HostList(Supplier<Catalog> catalog, Supplier<RaftRegistry> registry, Supplier<Liveness> liveness) {
     public CompletionStage<Host[]> hosts() {
-        Member member = node.get();
-        boolean cutOff = member.lacksMajority();
-        return ClusterStatus.shown(member, cutOff).thenApply(picture -> {
-            List<String> voters = member.registry().voters();
-            String leader = member.registry().leader().orElse("");
+        Catalog catalog = this.catalog.get();
+        RaftRegistry registry = this.registry.get();
+        Liveness liveness = this.liveness.get();
+        boolean cutOff = liveness.lacksMajority();
+        return ClusterStatus.shown(catalog, cutOff).thenApply(picture -> {
+            List<String> voters = registry.voters();
+            String leader = registry.leader().orElse("");
             return Stream.concat(
                             HostView.of(picture).stream()
-                                    .map(view -> host(member, picture, view, role(view.id(), leader, voters), cutOff)),
-                            IncompleteHost.all(picture, member.registry().peers()).stream()
+                                    .map(view ->
+                                            host(liveness, picture, view, role(view.id(), leader, voters), cutOff)),
+                            IncompleteHost.all(picture, registry.peers()).stream()
                                     .map(host -> incomplete(host, role(host.id(), leader, voters))))
                     .toArray(Host[]::new);
         });
@@ -50,7 +55,7 @@ public record HostList(Supplier<Member> node) {
         return host.equals(leader) ? "leader" : voters.contains(host) ? "voter" : "listener";
     }
 
-    private static Host host(Member member, Picture picture, HostView view, String role, boolean cutOff) {
+    private static Host host(Liveness liveness, Picture picture, HostView view, String role, boolean cutOff) {
         var entry = picture.hosts().get(view.id());
         return new Host(
                 view.id(),
@@ -63,18 +68,18 @@ public record HostList(Supplier<Member> node) {
                 view.freeMib(),
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
-                Stream.of(reason(member, picture, view, cutOff), entry.vmmProblem())
+                Stream.of(reason(liveness, picture, view, cutOff), entry.vmmProblem())
                         .filter(text -> text != null && !text.isEmpty())
                         .collect(Collectors.joining("; ")));
     }
 
     /** Returns why a host is not alive or accepts no VMs, or an empty text. */
-    public static String reason(Member member, Picture picture, HostView view, boolean cutOff) {
+    public static String reason(Liveness liveness, Picture picture, HostView view, boolean cutOff) {
         String drained = view.drained() ? "; drained" : "";
         return switch (view.state()) {
             case ALIVE -> cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
             case STOPPED -> "its node was stopped; its VMs keep running" + drained;
-            case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
+            case DEAD -> liveness.whyLost(view.id()).orElse("its lease ended") + drained;
         };
     }
 

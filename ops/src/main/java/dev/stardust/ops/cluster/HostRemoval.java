@@ -8,7 +8,7 @@ import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.HostShutdown;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
@@ -17,11 +17,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Removes hosts from the cluster, one at a time, and prepares this host for a shutdown. */
-public record HostRemoval(Settings settings, Supplier<Member> node, JobTracker jobs) {
+public record HostRemoval(
+        Settings settings, Supplier<Departures> departures, Supplier<HostShutdown> shutdown, JobTracker jobs) {
     public CompletionStage<Nodes.Removed> remove(String host, boolean force) {
-        Member member = node.get();
+        Departures departures = this.departures.get();
         return jobs.run(Limit.DEPARTURE, () -> {
-            Departures.Held lost = new Departures(member).remove(host, force);
+            Departures.Held lost = departures.remove(host, force);
             return new Nodes.Removed(host, lost.vms(), lost.volumes());
         });
     }
@@ -32,17 +33,17 @@ public record HostRemoval(Settings settings, Supplier<Member> node, JobTracker j
                     ErrorCode.USAGE,
                     "the timeout must be from 1 to 99999 seconds, not '" + Names.printable(seconds) + "'");
         }
-        Member member = node.get();
-        return jobs.run(() -> member.shutdown().run(Duration.ofSeconds(Long.parseLong(seconds))));
+        HostShutdown shutdown = this.shutdown.get();
+        return jobs.run(() -> shutdown.run(Duration.ofSeconds(Long.parseLong(seconds))));
     }
 
     /** Removes this node's own host. */
     public CompletionStage<Named> leave(Job job) {
-        Member member = node.get();
+        Departures departures = this.departures.get();
         return jobs.run(
                 Limit.DEPARTURE,
                 () -> FileWork.done(() -> {
-                    new Departures(member).leave(settings.data(), job::progress);
+                    departures.leave(settings.data(), job::progress);
                     return new Named(settings.name());
                 }));
     }

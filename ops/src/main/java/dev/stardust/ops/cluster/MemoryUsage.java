@@ -1,11 +1,14 @@
 package dev.stardust.ops.cluster;
 
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.ops.load.MemoryQueries;
 import dev.stardust.ops.resource.Nodes.Memory;
 import dev.stardust.ops.resource.Stats;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.memory.VmMemory;
+import dev.stardust.vm.worker.HostMemory;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -16,16 +19,17 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Measures the memory that this node and the VMs of the cluster use. */
-public record MemoryUsage(Supplier<Member> node) {
+public record MemoryUsage(
+        Supplier<Catalog> catalog, Supplier<Hosts> actors, Supplier<CompletionStage<HostMemory>> hostMemory) {
     public CompletionStage<Memory> ofNode() {
-        return node.get()
-                .memory()
+        return hostMemory
+                .get()
                 .thenApply(m -> new Memory(m.guestBytes(), m.hypervisorBytes(), m.workerBytes(), m.nodeBytes()));
     }
 
     /** Omits the VMs of a host that does not respond. */
     public CompletionStage<Stats.VmMemoryUse[]> ofVms() {
-        return node.get().catalog().shown().thenCompose(this::askHosts);
+        return catalog.get().shown().thenCompose(this::askHosts);
     }
 
     private CompletionStage<Stats.VmMemoryUse[]> askHosts(Picture picture) {
@@ -34,9 +38,7 @@ public record MemoryUsage(Supplier<Member> node) {
             if (picture.living().contains(id) && host.level() >= HostEntry.DENSITY_LEVEL) {
                 hosts.put(
                         id,
-                        node.get()
-                                .memoryRuntime()
-                                .ofHost(id)
+                        MemoryQueries.ofHost(actors.get(), id)
                                 .exceptionally(failure -> Map.of())
                                 .toCompletableFuture());
             }

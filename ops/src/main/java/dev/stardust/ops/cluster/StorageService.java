@@ -1,23 +1,33 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Usage;
 import dev.stardust.scheduler.collect.Collector;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Measures the cluster's disk usage, checks its chunks, and frees the unused ones. */
-public record StorageService(Supplier<Member> node, JobTracker jobs) {
+public record StorageService(
+        Supplier<Catalog> catalog,
+        Supplier<Hosts> actors,
+        Supplier<ChunkNode> chunkNode,
+        Supplier<BucketTier> bucketTier,
+        Supplier<Collector> collector,
+        JobTracker jobs) {
     public CompletionStage<Upkeep.Freed> prune(boolean boots) {
-        Member member = node.get();
-        return jobs.limit(Limit.PRUNE, () -> member.catalog()
-                .change("preparing garbage collection", picture -> {
+        Catalog catalog = this.catalog.get();
+        BucketTier bucketTier = this.bucketTier.get();
+        Collector collector = this.collector.get();
+        return jobs.limit(Limit.PRUNE, () -> catalog.change("preparing garbage collection", picture -> {
                     Collector.requireAll(picture); // Before any cached boot is deleted.
                     return new Change<>(
                             List.of(),
@@ -28,8 +38,8 @@ public record StorageService(Supplier<Member> node, JobTracker jobs) {
                             null);
                 })
                 .thenCompose(forgotten -> jobs.run(() -> new Upkeep.Freed(
-                        member.keepers().collector().collect(0),
-                        member.buckets().versioned().stream()
+                        collector.collect(0),
+                        bucketTier.versioned().stream()
                                 .map(bucket -> "no space was freed in " + bucket
                                         + ": the bucket is versioned, so it keeps deleted objects."
                                         + " Add a lifecycle rule that expires noncurrent versions")
@@ -37,13 +47,14 @@ public record StorageService(Supplier<Member> node, JobTracker jobs) {
     }
 
     public CompletionStage<Upkeep.Check> check() {
-        return jobs.limit(Limit.CHECK, () -> new ClusterCheck(node.get()).run());
+        return jobs.limit(Limit.CHECK, () -> new ClusterCheck(catalog.get(), actors.get()).run());
     }
 
     public CompletionStage<Usage.DiskSpace> usage() {
-        Member member = node.get();
-        return member.catalog()
+        Hosts actors = this.actors.get();
+        ChunkNode chunkNode = this.chunkNode.get();
+        return catalog.get()
                 .shown()
-                .thenCompose(picture -> jobs.run(() -> new DiskUsage(member, picture).measure()));
+                .thenCompose(picture -> jobs.run(() -> new DiskUsage(actors, chunkNode, picture).measure()));
     }
 }

@@ -1,14 +1,15 @@
 package dev.stardust.ops.cluster;
 
 import dev.stardust.chunk.store.TierReads;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.TierQueries;
 import dev.stardust.ops.resource.Tiers;
+import dev.stardust.ops.tier.TierQueries;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.TierPin;
@@ -21,11 +22,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Queries the storage tiers of the hosts, and pins objects to L2. */
-public record TierService(Supplier<Member> node) {
+public record TierService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     public CompletionStage<Tiers.Status> status() {
-        return node.get().catalog().shown().thenCompose(this::status);
+        return catalog.get().shown().thenCompose(this::status);
     }
 
     private CompletionStage<Tiers.Status> status(Picture picture) {
@@ -46,7 +47,7 @@ public record TierService(Supplier<Member> node) {
     }
 
     public CompletionStage<Tiers.VmStorage> storage(String vm) {
-        return node.get().catalog().shown().thenCompose(picture -> storage(picture, vm));
+        return catalog.get().shown().thenCompose(picture -> storage(picture, vm));
     }
 
     private CompletionStage<Tiers.VmStorage> storage(Picture picture, String vm) {
@@ -64,8 +65,7 @@ public record TierService(Supplier<Member> node) {
                     "host " + picture.hostName(host)
                             + (picture.living().contains(host) ? " has no storage tiers: upgrade it" : " is down")));
         }
-        return node.get()
-                .hosts()
+        return actors.get()
                 .<TierQueries.Query, TierQueries.Response>ask(
                         host,
                         TierQueries.NAME,
@@ -82,7 +82,7 @@ public record TierService(Supplier<Member> node) {
     }
 
     public CompletionStage<Tiers.Pin> setPin(String name, boolean pinned) {
-        return node.get().catalog().change("changing the pin of " + Names.printable(name), picture -> {
+        return catalog.get().change("changing the pin of " + Names.printable(name), picture -> {
             picture.requireLevel(HostEntry.STORAGE_LEVEL);
             List<TierPin> matches = TierPin.meanings(name)
                     .filter(pin ->

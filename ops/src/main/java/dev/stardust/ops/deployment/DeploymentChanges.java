@@ -9,12 +9,12 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -43,14 +43,14 @@ import java.util.stream.Collectors;
 
 /** Scales, promotes, rolls back, stops, starts and removes an existing deployment, and sets its quota. */
 public record DeploymentChanges(
-        Supplier<Member> node, VmService vms, DeploymentService deployments, DeploymentViews views) {
+        Supplier<Catalog> catalog, VmService vms, DeploymentService deployments, DeploymentViews views) {
     /** Further requests wait here, because they would time out in the scheduler's queue. */
     private static final int MAX_OPEN_REQUESTS = 200;
 
     private static final int MAX_FAILURES = 20;
 
     private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
-        return node.get().catalog().current().thenApply(picture -> {
+        return catalog.get().current().thenApply(picture -> {
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
             picture.requireUpgraded();
             NavigableMap<Integer, Revision> all = Revision.all(picture, name);
@@ -85,7 +85,7 @@ public record DeploymentChanges(
 
     public CompletionStage<Plan> promote(String name, Job job) {
         return history(name).thenCompose(all -> {
-            node.get().catalog().now().requireLevel(HostEntry.APPLICATION_LEVEL);
+            catalog.get().now().requireLevel(HostEntry.APPLICATION_LEVEL);
             return deployments.starter().release(name, false, job::partial);
         });
     }
@@ -131,12 +131,12 @@ public record DeploymentChanges(
     }
 
     private boolean isHeld(String name) {
-        return RolloutEntry.held(node.get().catalog().now(), name).isPresent();
+        return RolloutEntry.held(catalog.get().now(), name).isPresent();
     }
 
     /** Acts on each VM after all VMs that depend on it. */
     private CompletionStage<Void> inStopOrder(List<Vms.Vm> all, Function<Vms.Vm, CompletionStage<Named>> action) {
-        Picture picture = node.get().catalog().now();
+        Picture picture = catalog.get().now();
         Function<Vms.Vm, Rules> rules =
                 vm -> picture.find(Kind.VMS, vm.name()).map(VmEntry::ruled).orElse(Rules.NONE);
         List<List<Vms.Vm>> stages = new StartOrder(all.stream().map(rules)).stages(all, rules);
@@ -195,7 +195,7 @@ public record DeploymentChanges(
             throw new ClusterException(
                     ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
         }
-        return node.get().catalog().change("setting the quota of " + name, picture -> {
+        return catalog.get().change("setting the quota of " + name, picture -> {
             picture.requireUpgraded();
             Quota before = picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
             Quota quota = new Quota(
@@ -225,7 +225,7 @@ public record DeploymentChanges(
                             });
                     return inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force));
                 })
-                .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
+                .thenCompose(gone -> catalog.get().change("removing deployment " + name, picture -> {
                     if (!picture.index().vmsOf(name).isEmpty()) {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,

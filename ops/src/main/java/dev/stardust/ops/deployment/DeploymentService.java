@@ -8,13 +8,13 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.SpecParser;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Deployments.Valid;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.DeployOverrides;
@@ -34,7 +34,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Validates, plans and deploys deployment files. */
-public record DeploymentService(Supplier<Member> node, SpecResolver resolver, VmStarter starter) {
+public record DeploymentService(
+        Supplier<Catalog> catalog, Supplier<EventLog> eventLog, SpecResolver resolver, VmStarter starter) {
     private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
     public CompletionStage<Valid> validate(String file, String text, DeployOverrides overrides, Caller caller) {
@@ -62,8 +63,7 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
                     wanted.picture().requireUpgraded();
                     revision.text(); // Rejects a file that is too large to store.
                     String lease = "plan-" + plan.id();
-                    return node.get()
-                            .catalog()
+                    return catalog.get()
                             .change(
                                     "storing a plan",
                                     picture -> new dev.stardust.cluster.registry.Change<>(
@@ -79,7 +79,7 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
     }
 
     public CompletionStage<Plan> apply(String id, String by, Job job) {
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             Revision planned = picture.find(Kind.PLANS, id)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
@@ -168,7 +168,7 @@ public record DeploymentService(Supplier<Member> node, SpecResolver resolver, Vm
             UnaryOperator<Resolved> adjust) {
         Set<String> groups = scaled.stream().map(spec.prefix()::concat).collect(Collectors.toSet());
         caller.requireCovered("deployment name", spec.name());
-        EventLog events = node.get().keepers().events();
+        EventLog events = eventLog.get();
         events.add("deployment", spec.name(), revision.note() + " started", by);
         return resolver.resolved(spec, spec.name(), "", null, caller)
                 .thenApply(adjust)

@@ -1,6 +1,5 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.MemberRevision;
@@ -8,6 +7,7 @@ import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Kind;
@@ -27,11 +27,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Describes the existing deployments, their VMs and their revisions. */
-public record DeploymentViews(Supplier<Member> node, VmService vms) {
+public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
 
     public CompletionStage<Summary[]> list() {
         return vms.list().thenApply(all -> {
-            Picture picture = node.get().catalog().now();
+            Picture picture = catalog.get().now();
             Map<String, List<Vm>> byName = Stream.of(all).collect(Collectors.groupingBy(Vm::deployment));
             return picture.all(Kind.DEPLOYMENTS).keySet().stream()
                     .map(name -> summary(picture, name, byName.getOrDefault(name, List.of())))
@@ -95,7 +95,7 @@ public record DeploymentViews(Supplier<Member> node, VmService vms) {
 
     public CompletionStage<Deployments.Details> get(String name) {
         return vms.list().thenApply(all -> {
-            Picture picture = node.get().catalog().now();
+            Picture picture = catalog.get().now();
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
             RolloutEntry rollout = picture.find(Kind.ROLLOUTS, name).orElse(null);
             List<Version> history = new ArrayList<>();

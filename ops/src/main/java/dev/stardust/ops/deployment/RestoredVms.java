@@ -1,7 +1,9 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -23,7 +25,8 @@ final class RestoredVms {
     private RestoredVms() {}
 
     /** Removes the VMs that these new VMs replace. The scheduler refuses any other name that is taken. */
-    static CompletionStage<?> removeReplaced(Member member, Picture picture, List<VmEntry> wanted) {
+    static CompletionStage<?> removeReplaced(
+            HostDesk hostDesk, Leader leader, SnapshotDesk snapshots, Picture picture, List<VmEntry> wanted) {
         CompletionStage<?> done = CompletableFuture.completedStage(null);
         for (VmEntry vm : wanted) {
             SnapshotEntry snapshot =
@@ -32,24 +35,25 @@ final class RestoredVms {
                     && snapshot.has(SnapshotEntry.BACKUP)
                     && snapshot.spec().name().equals(vm.spec().name())
                     && snapshot.hasOwner(picture)) {
-                done = done.thenCompose(before -> removeIfUnchanged(member, picture, snapshot.spec()));
+                done = done.thenCompose(
+                        before -> removeIfUnchanged(hostDesk, leader, snapshots, picture, snapshot.spec()));
             }
         }
         return done;
     }
 
-    private static CompletionStage<?> removeIfUnchanged(Member member, Picture picture, ResolvedSpec saved) {
+    private static CompletionStage<?> removeIfUnchanged(
+            HostDesk hostDesk, Leader leader, SnapshotDesk snapshots, Picture picture, ResolvedSpec saved) {
         String vm = saved.name();
-        return member.hostDesk()
-                .look(picture.requireAlive(vm), vm)
+        return hostDesk.look(picture.requireAlive(vm), vm)
                 .thenCompose(
                         view -> view.filter(seen -> seen.in(VmState.STOPPED)).isEmpty()
                                 ? CompletableFuture.completedStage(false)
-                                : member.snapshots()
+                                : snapshots
                                         .keep(picture, vm, Keeping.ownDisks())
                                         .thenApply(now -> hasNoOtherData(now.spec(), saved)))
                 .thenCompose(unchanged -> unchanged
-                        ? member.leader().decide("removing " + vm, replyTo -> new Remove(vm, false, replyTo))
+                        ? leader.decide("removing " + vm, replyTo -> new Remove(vm, false, replyTo))
                         : CompletableFuture.completedStage(null));
     }
 

@@ -1,8 +1,9 @@
 package dev.stardust.ops.deployment;
 
 import dev.stardust.ops.api.Caller;
-import dev.stardust.ops.member.LargerDisks;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.api.FileExecutor;
+import dev.stardust.ops.disk.LargerDisks;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.rights.SpecRights;
@@ -10,6 +11,8 @@ import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.scheduler.actor.LiveChanges;
 import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -28,7 +31,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Resolves the names in a deployment file against the cluster state, and describes the resulting changes. */
-public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
+public record SpecResolver(
+        Supplier<Identity> identity,
+        Supplier<Catalog> catalog,
+        Supplier<HostDesk> hostDesk,
+        Supplier<FileExecutor> io,
+        LargerDisks disks) {
     static DeployOptions options(
             DeploymentSpec spec, Resolved wanted, Revision revision, String plan, Set<String> scaled) {
         return new DeployOptions(
@@ -47,7 +55,7 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
     CompletionStage<Resolved> withLiveChanges(
             DeploymentSpec spec, Resolved wanted, Revision revision, Set<String> scaled) {
         return LiveChanges.ask(
-                        node.get().hostDesk(),
+                        hostDesk.get(),
                         wanted.picture(),
                         spec.name(),
                         wanted.vms(),
@@ -84,8 +92,9 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
         if (!deployment.isEmpty()) {
             caller.requireCovered("deployment name", deployment);
         }
-        Member member = node.get();
-        return member.catalog()
+        Identity identity = this.identity.get();
+        FileExecutor io = this.io.get();
+        return catalog.get()
                 .current()
                 .thenApplyAsync(
                         picture -> {
@@ -93,7 +102,7 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                                 spec.vms().forEach(vm -> SpecRights.requireSource(caller, picture, vm.base()));
                             }
                             String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
-                            String here = picture.hostName(member.identity().hostId());
+                            String here = picture.hostName(identity.hostId());
                             List<VmEntry> entries = spec.vms().stream()
                                     .map(vm -> SecretReferences.resolved(CpuBaseline.over(vm, picture), picture))
                                     .map(vm -> VmEntry.of(
@@ -131,6 +140,6 @@ public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
                             }
                             return new Resolved(picture, entries, resizes, LiveChanges.NONE);
                         },
-                        member.blocking());
+                        io);
     }
 }

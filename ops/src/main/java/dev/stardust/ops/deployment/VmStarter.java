@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.SpecParser;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Vms;
@@ -15,6 +15,9 @@ import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Promote;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -37,7 +40,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Submits VMs to the scheduler, which creates or replaces them. Each returned stage completes when the VMs have started. */
-public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService vms) {
+public record VmStarter(
+        Supplier<Catalog> catalog,
+        Supplier<HostDesk> hostDesk,
+        Supplier<Leader> leader,
+        Supplier<SnapshotDesk> snapshots,
+        Supplier<FileExecutor> io,
+        SpecResolver resolver,
+        VmService vms) {
     private static final String RUN_MEMORY = "128MiB";
 
     /**
@@ -63,7 +73,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         if (moment == null && !vm.has("base")) {
             return run(vm, host, passes, null, job);
         }
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             Optional.ofNullable(moment)
                     .or(() -> picture.find(Kind.SNAPSHOTS, vm.path("base").asText()))
                     .ifPresent(source -> {
@@ -110,7 +120,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
                         () -> wanted.stream()
                                 .map(resolver.disks()::atCurrentSize)
                                 .toList(),
-                        node.get().blocking())
+                        io.get())
                 .thenCompose(sized -> submit("", new Resolved(picture, sized), options, job::partial));
     }
 
@@ -124,8 +134,8 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
             });
         }
         List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
-        return RestoredVms.removeReplaced(node.get(), wanted.picture(), standalone)
-                .thenCompose(removed -> node.get().leader().deploy(deployment, wanted.vms(), options))
+        return RestoredVms.removeReplaced(hostDesk.get(), leader.get(), snapshots.get(), wanted.picture(), standalone)
+                .thenCompose(removed -> leader.get().deploy(deployment, wanted.vms(), options))
                 .thenCompose(decision -> follow(
                         SpecResolver.describe(
                                 wanted, deployment, decision.decided().changes()),
@@ -135,8 +145,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
 
     /** Promotes a held update, or rolls it back. */
     CompletionStage<Plan> release(String deployment, boolean back, Consumer<Plan> listener) {
-        return node.get()
-                .leader()
+        return leader.get()
                 .decide("continuing the update of " + deployment, replyTo -> new Promote(deployment, back, replyTo))
                 .thenCompose(decision -> follow(new Plan(deployment, List.of(), null, null, null), decision, listener));
     }
@@ -145,8 +154,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
         String deployment = accepted.deployment();
         listener.accept(accepted);
         AtomicReference<List<String>> news = new AtomicReference<>();
-        return node.get()
-                .leader()
+        return leader.get()
                 .follow(
                         decision,
                         progress -> {
@@ -169,7 +177,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
     }
 
     private List<String> withHold(String deployment, List<String> news) {
-        boolean held = RolloutEntry.held(node.get().catalog().now(), deployment).isPresent();
+        boolean held = RolloutEntry.held(catalog.get().now(), deployment).isPresent();
         return !held
                 ? news
                 : Stream.concat(
@@ -182,8 +190,7 @@ public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService 
     }
 
     private boolean isStored(String deployment, String id) {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .now()
                 .find(Kind.ROLLOUTS, deployment)
                 .filter(rollout -> rollout.active() && rollout.id().equals(id))

@@ -2,9 +2,9 @@ package dev.stardust.ops.event;
 
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.Happening;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -21,7 +21,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Merges the event logs of all live hosts in time order. */
-public record EventService(Supplier<Member> node, HostEventLogs logs) {
+public record EventService(Supplier<Catalog> catalog, HostEventLogs logs) {
     /**
      * Opens a stream of events.
      *
@@ -29,7 +29,7 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
      */
     public CompletionStage<EventStream> stream(String name, String cursor) {
         EventStream stream = new EventFollower(logs, name, cursor);
-        return node.get().catalog().shown().thenApply(picture -> stream);
+        return catalog.get().shown().thenApply(picture -> stream);
     }
 
     /**
@@ -38,8 +38,8 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
      * @param cursor the number of the last seen event of each host; null for the latest events
      */
     public CompletionStage<Upkeep.Events> events(String name, String cursor) {
-        Member member = node.get();
-        Picture picture = member.catalog().now();
+        Catalog catalog = this.catalog.get();
+        Picture picture = catalog.now();
         Map<String, EventCursor.Position> known = EventCursor.parse(cursor);
         Map<String, CompletableFuture<EventDesk.Page>> pages = new TreeMap<>();
         for (String host : picture.hosts().keySet()) {
@@ -72,10 +72,7 @@ public record EventService(Supplier<Member> node, HostEventLogs logs) {
                     }
                     events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
                     return new Upkeep.Events(
-                            markEarlierVms(events, vmRequests, member.catalog().now()),
-                            EventCursor.format(known),
-                            more,
-                            silent);
+                            markEarlierVms(events, vmRequests, catalog.now()), EventCursor.format(known), more, silent);
                 });
     }
 

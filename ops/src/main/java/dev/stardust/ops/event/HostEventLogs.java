@@ -3,7 +3,8 @@ package dev.stardust.ops.event;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventDesk.Page;
 import dev.stardust.cluster.event.EventWatch;
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -31,28 +32,30 @@ public final class HostEventLogs implements EventFollower.Logs {
     /** The last page of a log, which is current until {@code changed} completes. */
     private record Watched(long after, Page page, CompletableFuture<Boolean> changed) {}
 
-    private final Supplier<Member> node;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<Hosts> actors;
     private final Map<Key, CompletableFuture<Page>> recent = new HashMap<>();
     private final Map<String, Watched> watched = new ConcurrentHashMap<>();
     private long clearedNs = System.nanoTime();
 
-    public HostEventLogs(Supplier<Member> node) {
-        this.node = node;
+    public HostEventLogs(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
+        this.catalog = catalog;
+        this.actors = actors;
     }
 
     @Override
     public Set<String> hosts() {
-        return node.get().catalog().now().hosts().keySet();
+        return catalog.get().now().hosts().keySet();
     }
 
     @Override
     public String hostName(String host) {
-        return node.get().catalog().now().hostName(host);
+        return catalog.get().now().hostName(host);
     }
 
     @Override
     public boolean isRemoved(String host) {
-        return node.get().catalog().now().find(Kind.REMOVED, host).isPresent();
+        return catalog.get().now().find(Kind.REMOVED, host).isPresent();
     }
 
     @Override
@@ -90,19 +93,18 @@ public final class HostEventLogs implements EventFollower.Logs {
     }
 
     private boolean isLiving(String host) {
-        return node.get().catalog().now().living().contains(host);
+        return catalog.get().now().living().contains(host);
     }
 
     private void watch(String host, long after, Page page) {
-        Member member = node.get();
-        if (member.catalog()
+        Hosts actors = this.actors.get();
+        if (catalog.get()
                 .now()
                 .find(Kind.HOSTS, host)
                 .filter(entry -> entry.level() >= HostEntry.DASHBOARD_LEVEL)
                 .isPresent()) {
             long waitMs = Math.max(MIN_WAIT_MS, WAIT_PER_HOST_MS * hosts().size());
-            CompletableFuture<Boolean> changed = member.hosts()
-                    .<EventWatch.Await, EventWatch.Latest>ask(
+            CompletableFuture<Boolean> changed = actors.<EventWatch.Await, EventWatch.Latest>ask(
                             host,
                             EventWatch.NAME,
                             TIMEOUT.plusMillis(waitMs),
@@ -116,13 +118,12 @@ public final class HostEventLogs implements EventFollower.Logs {
 
     /** Sends an {@link EventDesk.Read}. The result is null if the host does not respond. */
     CompletableFuture<Page> fetch(String host, long after, String name) {
-        Member member = node.get();
-        Picture picture = member.catalog().now();
+        Hosts actors = this.actors.get();
+        Picture picture = catalog.get().now();
         if (!picture.living().contains(host) || !picture.isUpgraded(host)) {
             return CompletableFuture.completedFuture(null);
         }
-        return member.hosts()
-                .<EventDesk.Read, Page>ask(
+        return actors.<EventDesk.Read, Page>ask(
                         host, EventDesk.NAME, TIMEOUT, "events", replyTo -> new EventDesk.Read(after, name, replyTo))
                 .exceptionally(silent -> null)
                 .toCompletableFuture();

@@ -1,22 +1,23 @@
 package dev.stardust.ops.guest;
 
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.resource.Guests.Log;
 import dev.stardust.ops.resource.Guests.Printed;
 import dev.stardust.ops.resource.Guests.Typed;
 import dev.stardust.vm.actor.ConsolePart;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.LogPart;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Reads a guest's log, and exchanges bytes with its console. */
-public record GuestConsole(Supplier<Member> node) {
+public record GuestConsole(Supplier<Catalog> catalog, Supplier<VmClient> vmClient) {
     public CompletionStage<Log> log(String vm, long offset) {
-        return node.get()
-                .<LogPart>askHostOf(
+        return vmClient.get()
+                .<LogPart>ask(
                         vm,
                         GuestSessions.TIMEOUT,
                         "reading the log of " + vm,
@@ -28,9 +29,9 @@ public record GuestConsole(Supplier<Member> node) {
     }
 
     public CompletionStage<Log> seekLog(String vm, long sinceMs) {
-        node.get().catalog().now().requireLevel(HostEntry.VM_TRACKING_LEVEL); // An older host would ignore the time.
-        return node.get()
-                .<LogPart>askHostOf(
+        catalog.get().now().requireLevel(HostEntry.VM_TRACKING_LEVEL); // An older host would ignore the time.
+        return vmClient.get()
+                .<LogPart>ask(
                         vm,
                         GuestSessions.TIMEOUT,
                         "reading the log of " + vm,
@@ -42,8 +43,8 @@ public record GuestConsole(Supplier<Member> node) {
     }
 
     public CompletionStage<Printed> console(String vm, Typed typed) {
-        return node.get()
-                .<ConsolePart>askHostOf(
+        return vmClient.get()
+                .<ConsolePart>ask(
                         vm,
                         GuestSessions.TIMEOUT,
                         "accessing the console of " + vm,

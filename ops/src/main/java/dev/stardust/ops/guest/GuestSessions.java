@@ -3,9 +3,10 @@ package dev.stardust.ops.guest;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.member.Member;
 import dev.stardust.vm.actor.GuestPart;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import java.time.Duration;
@@ -22,7 +23,8 @@ public final class GuestSessions {
     static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_KNOWN = 1_024;
 
-    private final Supplier<Member> node;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<HostDesk> hostDesk;
 
     /** Caches the host of each session and copy. The least recently used entries are evicted. */
     private final Map<String, String> hosts = new LinkedHashMap<>(16, 0.75f, true) {
@@ -34,8 +36,9 @@ public final class GuestSessions {
         }
     };
 
-    public GuestSessions(Supplier<Member> node) {
-        this.node = node;
+    public GuestSessions(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {
+        this.catalog = catalog;
+        this.hostDesk = hostDesk;
     }
 
     static void requireNone(String error, ErrorCode code) {
@@ -45,8 +48,8 @@ public final class GuestSessions {
     }
 
     <R> CompletionStage<R> ask(String vm, String id, String what, Function<ActorRef<R>, HostActor.Command> message) {
-        Member member = node.get();
-        return hostOf(member, vm, id).thenCompose(host -> member.hostDesk().ask(host, TIMEOUT, what, message));
+        HostDesk hostDesk = this.hostDesk.get();
+        return hostOf(catalog.get(), vm, id).thenCompose(host -> hostDesk.ask(host, TIMEOUT, what, message));
     }
 
     /**
@@ -70,20 +73,18 @@ public final class GuestSessions {
                 }));
     }
 
-    private CompletionStage<String> hostOf(Member member, String vm, String id) {
+    private CompletionStage<String> hostOf(Catalog catalog, String vm, String id) {
         String known;
         synchronized (hosts) {
             known = hosts.get(vm + "/" + id);
         }
-        if (known != null && !hasLeftRetiredHost(member.catalog().now(), vm, known)) {
+        if (known != null && !hasLeftRetiredHost(catalog.now(), vm, known)) {
             return CompletableFuture.completedFuture(known);
         }
         // Guests stay reachable without a quorum. The latest cluster state is only needed before rejecting a request.
-        return member.catalog()
-                .shown()
+        return catalog.shown()
                 .thenApply(picture -> picture.requireAlive(vm))
-                .exceptionallyCompose(
-                        refused -> member.catalog().current().thenApply(picture -> picture.requireAlive(vm)))
+                .exceptionallyCompose(refused -> catalog.current().thenApply(picture -> picture.requireAlive(vm)))
                 .thenApply(host -> {
                     synchronized (hosts) {
                         hosts.put(vm + "/" + id, host);

@@ -4,7 +4,6 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Images.Base;
 import dev.stardust.ops.resource.Images.Save;
 import dev.stardust.ops.resource.Images.Saved;
@@ -12,6 +11,8 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredState;
@@ -25,11 +26,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Lists, saves and removes bases: saved templates of running VMs, from which new VMs start. */
-public record BaseService(Supplier<Member> node) {
+public record BaseService(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {
     private static final Duration SAVE_TIMEOUT = Duration.ofMinutes(5);
 
     public CompletionStage<Base[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.BASES).entrySet().stream()
+        return catalog.get().shown().thenApply(picture -> picture.all(Kind.BASES).entrySet().stream()
                 .map(base -> new Base(
                         base.getKey(), base.getValue().memory(), base.getValue().memoryMib()))
                 .toArray(Base[]::new));
@@ -38,28 +39,28 @@ public record BaseService(Supplier<Member> node) {
     public CompletionStage<Saved> save(Save request) {
         String vm = request.vm();
         Names.require("a base", request.name());
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        Catalog catalog = this.catalog.get();
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.current().thenCompose(picture -> {
             SnapshotDesk.requireNew(picture, request.name());
             String host = picture.requireAlive(vm);
             picture.vms().get(vm).spec().requireMovable();
             requireOnlyDisks(picture.vms().get(vm).spec());
-            return member.hostDesk()
-                    .<BaseSaver.Saved>ask(
+            return hostDesk.<BaseSaver.Saved>ask(
                             host,
                             SAVE_TIMEOUT,
                             "saving VM " + vm + " as a base",
                             replyTo ->
                                     new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))
-                    .thenCompose(saved -> register(member, request.name(), saved));
+                    .thenCompose(saved -> register(catalog, request.name(), saved));
         });
     }
 
-    private static CompletionStage<Saved> register(Member member, String base, BaseSaver.Saved saved) {
+    private static CompletionStage<Saved> register(Catalog catalog, String base, BaseSaver.Saved saved) {
         if (saved.entry() == null) {
             throw new ClusterException(ErrorCode.INTERNAL, saved.error());
         }
-        return member.catalog().change("registering base " + base, picture -> {
+        return catalog.change("registering base " + base, picture -> {
             SnapshotDesk.requireNew(picture, base);
             StoredState.requireReadable(saved.entry().state(), picture);
             return new Change<>(
@@ -81,6 +82,6 @@ public record BaseService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> remove(String name) {
-        return ImageService.removeEntry(node.get(), Kind.BASES, "base", name, (picture, base) -> List.of());
+        return ImageService.removeEntry(catalog.get(), Kind.BASES, "base", name, (picture, base) -> List.of());
     }
 }

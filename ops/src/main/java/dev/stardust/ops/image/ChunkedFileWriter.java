@@ -5,7 +5,8 @@ import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
-import dev.stardust.ops.member.Member;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.image.KernelFile;
@@ -18,21 +19,23 @@ import java.nio.file.Path;
  * Stores files as replicated chunks in the cluster. The chunks are durable on return, but nothing refers to them yet.
  */
 final class ChunkedFileWriter {
-    private final Member member;
+    private final Catalog catalog;
+    private final ChunkNode chunkNode;
 
-    ChunkedFileWriter(Member member) {
-        this.member = member;
+    ChunkedFileWriter(Catalog catalog, ChunkNode chunkNode) {
+        this.catalog = catalog;
+        this.chunkNode = chunkNode;
     }
 
     ImportResult put(DiskData data, Progress progress) throws IOException {
-        return new ImageImporter(member.chunks().tier()).importImage(data, true, progress);
+        return new ImageImporter(chunkNode.tier()).importImage(data, true, progress);
     }
 
     /** Stores a kernel with its signed original, unless the cluster has an older node, which would drop the reference. */
     StoredFile putKernel(KernelFile kernel, Progress progress) throws IOException {
         StoredFile stored = put(kernel.file(), progress);
         boolean keep = kernel.original() != null
-                && member.catalog().now().allHaveLevel(HostEntry.PERSISTENT_MEMORY_LEVEL)
+                && catalog.now().allHaveLevel(HostEntry.PERSISTENT_MEMORY_LEVEL)
                 && SignedExecutable.isSigned(Files.readAllBytes(kernel.original()));
         return keep ? stored.withSignedOriginal(put(kernel.original(), progress).manifest()) : stored;
     }

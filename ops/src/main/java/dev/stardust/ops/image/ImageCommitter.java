@@ -10,6 +10,7 @@ import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -19,9 +20,10 @@ import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.TempDirectory;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
@@ -50,10 +52,16 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Creates an image from a VM's changes. */
-public record ImageCommitter(Settings settings, Supplier<Member> node, JobTracker jobs, ImageImports images) {
+public record ImageCommitter(
+        Settings settings,
+        Supplier<Catalog> catalog,
+        Supplier<SnapshotDesk> snapshots,
+        Supplier<ChunkNode> chunkNode,
+        JobTracker jobs,
+        ImageImports images) {
     public CompletionStage<Images.Imported> commit(String vm, Images.Commit request) {
-        Member member = node.get();
-        return member.catalog()
+        SnapshotDesk snapshots = this.snapshots.get();
+        return catalog.get()
                 .current()
                 .thenCompose(picture -> {
                     picture.requireLevel(HostEntry.DENSITY_LEVEL);
@@ -67,7 +75,7 @@ public record ImageCommitter(Settings settings, Supplier<Member> node, JobTracke
                     }
                     ResolvedSpec spec = picture.vms().get(vm).spec();
                     requireFileTree(spec);
-                    return member.snapshots()
+                    return snapshots
                             .keep(picture, vm, new Keeping(true, true, 0))
                             .thenCompose(saved -> jobs.run(
                                     Limit.COMMIT,
@@ -93,7 +101,7 @@ public record ImageCommitter(Settings settings, Supplier<Member> node, JobTracke
 
     private ImageImports.Stored store(Picture picture, ResolvedSpec vm, ResolvedSpec.Disk saved, Images.Commit request)
             throws IOException {
-        ChunkTier chunks = node.get().chunks().tier();
+        ChunkTier chunks = chunkNode.get().tier();
         try (TempDirectory work = TempDirectory.create(settings)) {
             Manifest disk = ManifestStore.read(ChunkId.ofHex(saved.manifest()), chunks);
             Optional<ImageEntry> parent = ParentImage.of(picture, vm, disk, chunks);
@@ -156,7 +164,8 @@ public record ImageCommitter(Settings settings, Supplier<Member> node, JobTracke
         for (int i = 0; i < disk.count(); i++) {
             if (seen.add(disk.id(i))) {
                 chunks++;
-                bytes += node.get()
+                bytes += chunkNode
+                        .get()
                         .store()
                         .locate(disk.id(i))
                         .map(ChunkLocation::storedLength)

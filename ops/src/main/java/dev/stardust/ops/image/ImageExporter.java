@@ -8,18 +8,19 @@ import dev.stardust.chunk.oci.ImageArchive;
 import dev.stardust.chunk.oci.ImagePush;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.oci.Source;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.input.TempDirectory;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Archive;
 import dev.stardust.ops.resource.Images.Pushed;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import java.io.IOException;
@@ -31,16 +32,21 @@ import java.util.function.Supplier;
 
 /** Pushes images to OCI registries, and saves them as Docker archives. */
 public record ImageExporter(
-        Settings settings, UploadStore uploads, Supplier<Member> node, JobTracker jobs, HttpAccess web) {
+        Settings settings,
+        UploadStore uploads,
+        Supplier<Catalog> catalog,
+        Supplier<ChunkNode> chunkNode,
+        JobTracker jobs,
+        HttpAccess web) {
     public CompletionStage<Pushed> push(String name, Images.Push request) {
-        Member member = node.get();
-        return member.catalog()
+        ChunkNode chunkNode = this.chunkNode.get();
+        return catalog.get()
                 .current()
-                .thenCompose(picture ->
-                        jobs.run(Limit.REGISTRY, () -> push(member, name, ImageService.find(picture, name), request)));
+                .thenCompose(picture -> jobs.run(
+                        Limit.REGISTRY, () -> push(chunkNode, name, ImageService.find(picture, name), request)));
     }
 
-    private Pushed push(Member member, String name, ImageEntry image, Images.Push request) {
+    private Pushed push(ChunkNode chunkNode, String name, ImageEntry image, Images.Push request) {
         if (request.target() == null && image.reference() == null) {
             throw new ClusterException(
                     ErrorCode.USAGE,
@@ -58,8 +64,8 @@ public record ImageExporter(
         try (TempDirectory work = TempDirectory.create(settings)) {
             ObjectNode run = OciConfig.of(image);
             ImagePush packed = image.layered()
-                    ? new ImagePush(layeredDisk(member, image), run, work.path())
-                    : new ImagePush(rawCopy(member, image, work), run, work.path());
+                    ? new ImagePush(layeredDisk(chunkNode, image), run, work.path())
+                    : new ImagePush(rawCopy(chunkNode, image, work), run, work.path());
             ImagePush.Pushed pushed = packed.to(
                     home, target.tag(), RegistryPuller.logins(request.logins()).get(home.toString()), web);
             return new Pushed(target.toString(), pushed.digest(), pushed.sentBytes());
@@ -68,14 +74,13 @@ public record ImageExporter(
         }
     }
 
-    private static LayeredDisk layeredDisk(Member member, ImageEntry image) throws IOException {
-        return LayeredDisk.fetch(
-                ChunkId.ofHex(image.manifest()), member.chunks().tier());
+    private static LayeredDisk layeredDisk(ChunkNode chunkNode, ImageEntry image) throws IOException {
+        return LayeredDisk.fetch(ChunkId.ofHex(image.manifest()), chunkNode.tier());
     }
 
-    private static Path rawCopy(Member member, ImageEntry image, TempDirectory work) throws IOException {
+    private static Path rawCopy(ChunkNode chunkNode, ImageEntry image, TempDirectory work) throws IOException {
         Path disk = work.path().resolve("disk.raw");
-        member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
+        chunkNode.tier().copy(ChunkId.ofHex(image.manifest()), disk);
         return disk;
     }
 
@@ -91,14 +96,14 @@ public record ImageExporter(
     }
 
     public CompletionStage<Archive> archive(String name) {
-        Member member = node.get();
-        return member.catalog()
+        ChunkNode chunkNode = this.chunkNode.get();
+        return catalog.get()
                 .current()
                 .thenCompose(picture ->
-                        jobs.run(Limit.REGISTRY, () -> archive(member, name, ImageService.find(picture, name))));
+                        jobs.run(Limit.REGISTRY, () -> archive(chunkNode, name, ImageService.find(picture, name))));
     }
 
-    private Archive archive(Member member, String name, ImageEntry image) {
+    private Archive archive(ChunkNode chunkNode, String name, ImageEntry image) {
         requireContainerImage(name, image);
         try (TempDirectory work = TempDirectory.create(settings)) {
 
@@ -108,9 +113,10 @@ public record ImageExporter(
             try {
                 ObjectNode run = OciConfig.of(image);
                 if (image.layered()) {
-                    ImageArchive.write(layeredDisk(member, image), run, savedName(name, image), work.path(), target);
+                    ImageArchive.write(layeredDisk(chunkNode, image), run, savedName(name, image), work.path(), target);
                 } else {
-                    ImageArchive.write(rawCopy(member, image, work), run, savedName(name, image), work.path(), target);
+                    ImageArchive.write(
+                            rawCopy(chunkNode, image, work), run, savedName(name, image), work.path(), target);
                 }
                 return new Archive(file.upload(), Files.size(target));
             } catch (IOException | RuntimeException e) {

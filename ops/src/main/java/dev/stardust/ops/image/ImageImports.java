@@ -6,24 +6,27 @@ import dev.stardust.chunk.format.LayerTable;
 import dev.stardust.chunk.format.LayeredImport;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Failures;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.TempDirectory;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Imported;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageOrigin;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.image.BootPlan;
 import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -36,7 +39,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Stores disk files and container images as chunks, and registers them as images. */
-public record ImageImports(Settings settings, UploadStore uploads, Supplier<Member> node) {
+public record ImageImports(
+        Settings settings,
+        UploadStore uploads,
+        Supplier<Catalog> catalog,
+        Supplier<ChunkNode> chunkNode,
+        Supplier<FileExecutor> io) {
     /** An imported image whose chunks are stored, but which has no name yet. */
     record Stored(ImportResult disk, ImageBoot boot, List<String> notes, ImageOrigin origin) {
         Stored {
@@ -59,22 +67,22 @@ public record ImageImports(Settings settings, UploadStore uploads, Supplier<Memb
         Names.require("an image", request.name());
         Path file = Names.readable(settings, request.path());
         BootRequest boot = request.boot() == null ? BootRequest.AUTO : BootRequest.of(request.boot());
-        Member member = node.get();
-        return member.catalog()
+        FileExecutor io = this.io.get();
+        return catalog.get()
                 .current()
                 .thenApplyAsync(
                         picture -> {
                             ImageService.requireFree(picture, request.name(), null);
                             return store(file, file.toString(), boot, null, picture, job);
                         },
-                        member.blocking())
+                        io)
                 .thenCompose(stored -> register(request.name(), stored))
                 .thenApplyAsync(
                         imported -> {
                             uploads.deleteIfUploaded(file);
                             return imported;
                         },
-                        member.blocking());
+                        io);
     }
 
     /**
@@ -87,7 +95,7 @@ public record ImageImports(Settings settings, UploadStore uploads, Supplier<Memb
         if (boot.kernel() != null) {
             KernelService.require(picture, boot.kernel());
         }
-        ChunkTier chunks = node.get().chunks().tier();
+        ChunkTier chunks = chunkNode.get().tier();
         try (TempDirectory work = TempDirectory.create(settings)) {
             LayerChoice choice = chosen != null
                     ? chosen
@@ -139,8 +147,8 @@ public record ImageImports(Settings settings, UploadStore uploads, Supplier<Memb
 
     private Stored storeFlat(Path file, String known, BootRequest boot, String whyFlat, Picture picture, Job job)
             throws IOException {
-        ChunkedFileWriter ring = new ChunkedFileWriter(node.get());
-        Path temporary = Member.temporary(settings);
+        ChunkedFileWriter ring = new ChunkedFileWriter(catalog.get(), chunkNode.get());
+        Path temporary = DataLayout.temporary(settings.data());
         try (TempDirectory work = TempDirectory.create(settings);
                 DiskFile given = DiskFile.open(file, known, temporary);
                 DiskFile data = given.forGuests(temporary)) {
@@ -177,7 +185,7 @@ public record ImageImports(Settings settings, UploadStore uploads, Supplier<Memb
                 : null;
         ImageEntry image = new ImageEntry(
                 disk.root().hex(), disk.sizeBytes(), disk.sha256(), stored.boot(), stored.origin(), table, null);
-        return node.get().catalog().change("registering image " + name, picture -> {
+        return catalog.get().change("registering image " + name, picture -> {
             ImageService.requireFree(picture, name, stored.origin().reference());
             return ImageService.naming(
                     picture,

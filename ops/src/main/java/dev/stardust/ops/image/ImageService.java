@@ -7,12 +7,12 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Images.Image;
 import dev.stardust.ops.resource.Images.Imported;
 import dev.stardust.ops.resource.Images.Inspected;
 import dev.stardust.ops.resource.Images.Step;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageOrigin;
@@ -27,9 +27,9 @@ import java.util.function.BiFunction;
 import java.util.function.Supplier;
 
 /** Lists, inspects, tags and removes images. */
-public record ImageService(Supplier<Member> node) {
+public record ImageService(Supplier<Catalog> catalog) {
     public CompletionStage<Image[]> list(boolean unused) {
-        return node.get().catalog().shown().thenApply(picture -> {
+        return catalog.get().shown().thenApply(picture -> {
             ImageUse use = unused ? ImageUse.of(picture) : null;
             return picture.all(Kind.IMAGES).entrySet().stream()
                     .filter(image -> use == null || use.isFree(image.getValue()))
@@ -39,7 +39,7 @@ public record ImageService(Supplier<Member> node) {
     }
 
     public CompletionStage<Inspected> inspect(String name) {
-        return node.get().catalog().shown().thenApply(picture -> {
+        return catalog.get().shown().thenApply(picture -> {
             ImageEntry image = find(picture, name);
             ImageOrigin origin = image.origin() == null ? new ImageOrigin(null, null, null, null) : image.origin();
             ImageUse use = ImageUse.of(picture);
@@ -71,7 +71,7 @@ public record ImageService(Supplier<Member> node) {
 
     public CompletionStage<Named> tag(String old, String name, boolean force) {
         Names.require("an image", name);
-        return node.get().catalog().change("tagging image " + name, picture -> {
+        return catalog.get().change("tagging image " + name, picture -> {
             ImageEntry image = find(picture, old);
             ImageEntry there = picture.all(Kind.IMAGES).get(name);
             if (there != null && !there.manifest().equals(image.manifest()) && !force) {
@@ -86,7 +86,7 @@ public record ImageService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> remove(String name, boolean unused) {
-        return removeEntry(node.get(), Kind.IMAGES, "image", name, (picture, image) -> {
+        return removeEntry(catalog.get(), Kind.IMAGES, "image", name, (picture, image) -> {
             if (unused && !ImageUse.of(picture).isFree(image)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
@@ -101,8 +101,8 @@ public record ImageService(Supplier<Member> node) {
 
     /** Removes an image or base by name. VMs refer to its content and not to its name, so they are unaffected. */
     static <T> CompletionStage<Named> removeEntry(
-            Member member, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
-        return member.catalog().change("removing " + what + " " + name, picture -> {
+            Catalog catalog, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
+        return catalog.change("removing " + what + " " + name, picture -> {
             T there = picture.require(kind, what, name);
             List<Op> ops = new ArrayList<>(with.apply(picture, there));
             ops.add(kind.delete(name));

@@ -2,10 +2,10 @@ package dev.stardust.ops.image;
 
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Uploads.State;
+import dev.stardust.vm.catalog.Catalog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -15,14 +15,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Starts the upload of a file that is to be imported, unless this host can read the file itself. */
-public record ImportUploads(UploadStore uploads, Supplier<Member> node) {
+public record ImportUploads(UploadStore uploads, Supplier<Catalog> catalog) {
     public CompletionStage<State> begin(Uploads.File file) {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
         if (file.image() == null) {
             return CompletableFuture.completedFuture(place(file));
         }
         Names.require("an image", file.image());
-        return member.catalog().shown().thenApply(picture -> {
+        return catalog.shown().thenApply(picture -> {
             ImageService.requireFree(picture, file.image(), null);
             return place(file);
         });

@@ -1,17 +1,19 @@
 package dev.stardust.ops.image;
 
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.TempDirectory;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images.Kernel;
 import dev.stardust.ops.resource.Images.KernelImport;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -26,7 +28,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Imports Linux kernels and their modules. */
-public record KernelImporter(Settings settings, UploadStore uploads, Supplier<Member> node) {
+public record KernelImporter(
+        Settings settings,
+        UploadStore uploads,
+        Supplier<Catalog> catalog,
+        Supplier<ChunkNode> chunkNode,
+        Supplier<FileExecutor> io) {
     private static final int MAX_NAME = 40;
 
     /**
@@ -39,12 +46,14 @@ public record KernelImporter(Settings settings, UploadStore uploads, Supplier<Me
         }
         Path file = Names.readable(settings, request.path());
         Path modules = request.modules() == null ? null : Names.readable(settings, request.modules());
-        Member member = node.get();
-        return member.catalog()
-                .current()
+        Catalog catalog = this.catalog.get();
+        ChunkNode chunkNode = this.chunkNode.get();
+        FileExecutor io = this.io.get();
+        return catalog.current()
                 .thenApplyAsync(
-                        picture -> store(new ChunkedFileWriter(member), request.name(), file, modules, picture, job),
-                        member.blocking())
+                        picture -> store(
+                                new ChunkedFileWriter(catalog, chunkNode), request.name(), file, modules, picture, job),
+                        io)
                 .thenCompose(this::register);
     }
 
@@ -84,7 +93,7 @@ public record KernelImporter(Settings settings, UploadStore uploads, Supplier<Me
     }
 
     private CompletionStage<Kernel> register(Stored named) {
-        return node.get().catalog().change("registering kernel " + named.name(), picture -> {
+        return catalog.get().change("registering kernel " + named.name(), picture -> {
             requireNew(picture, named.name());
             boolean first = picture.kernels().standard() == null;
             List<Op> ops = new ArrayList<>(List.of(Kind.KERNELS.put(named.name(), named.kernel())));

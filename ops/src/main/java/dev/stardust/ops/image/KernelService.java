@@ -4,9 +4,9 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Images.Kernel;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Kernels;
@@ -21,9 +21,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Lists and removes the Linux kernels that images boot with, and sets the default kernel. */
-public record KernelService(Supplier<Member> node) {
+public record KernelService(Supplier<Catalog> catalog) {
     public CompletionStage<Kernel[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> {
+        return catalog.get().shown().thenApply(picture -> {
             Kernels kernels = picture.kernels();
             return new TreeMap<>(kernels.byName())
                     .entrySet().stream()
@@ -61,7 +61,7 @@ public record KernelService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> setDefault(String name) {
-        return node.get().catalog().change("setting the default kernel to " + name, picture -> {
+        return catalog.get().change("setting the default kernel to " + name, picture -> {
             require(picture, name);
             return new Change<>(
                     List.of(picture.unchanged(Kind.KERNELS, name)),
@@ -71,7 +71,7 @@ public record KernelService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> remove(String name, boolean force) {
-        return node.get().catalog().change("removing kernel " + name, picture -> {
+        return catalog.get().change("removing kernel " + name, picture -> {
             require(picture, name);
             List<String> users = picture.all(Kind.IMAGES).entrySet().stream()
                     .filter(image -> uses(image.getValue(), name))

@@ -10,18 +10,20 @@ import dev.stardust.chunk.distribution.ImageManifest;
 import dev.stardust.chunk.distribution.NameFile;
 import dev.stardust.chunk.distribution.Repository;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.disk.ImageLoader;
+import dev.stardust.ops.disk.LargerDisks;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.LargerDisks;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Distribution.Pulled;
 import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageLoad;
@@ -46,7 +48,10 @@ final class PublishedImagePull {
     private static final int MAX_NAME_PREFIX = 31;
 
     private final Settings settings;
-    private final Member member;
+    private final Catalog catalog;
+    private final ChunkNode chunkNode;
+    private final ImageLoader imageLoader;
+    private final LargerDisks disks;
     private final Distribution.PublishedPull request;
     private final Repository repository;
     private final ImageAddress address;
@@ -55,9 +60,19 @@ final class PublishedImagePull {
 
     private final List<String> notes = new ArrayList<>();
 
-    PublishedImagePull(Settings settings, Member member, Distribution.PublishedPull request, Repository repository) {
+    PublishedImagePull(
+            Settings settings,
+            Catalog catalog,
+            ChunkNode chunkNode,
+            ImageLoader imageLoader,
+            LargerDisks disks,
+            Distribution.PublishedPull request,
+            Repository repository) {
         this.settings = settings;
-        this.member = member;
+        this.catalog = catalog;
+        this.chunkNode = chunkNode;
+        this.imageLoader = imageLoader;
+        this.disks = disks;
         this.request = request;
         this.repository = repository;
         address = ImageAddress.parse(request.address());
@@ -90,16 +105,16 @@ final class PublishedImagePull {
             return result(name, same.get(), 0, 0, 0);
         }
 
-        Download download = new Download(repository, manifest, member.store());
+        Download download = new Download(repository, manifest, chunkNode.store());
         ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
         List<ChunkId> all = chunks.all();
         ImageLoad load = !loadsFromElsewhere && loadsLazily(picture, download, chunks)
-                ? new ImageLoad(pinned, member.identity().hostId())
+                ? new ImageLoad(pinned, chunkNode.host())
                 : null;
         int needed = load == null
                 ? all.size()
                 : chunks.metadata().size() + chunks.bootFiles().size();
-        ClusterDownload.load(download, member.chunks(), all.subList(0, needed), progress);
+        ClusterDownload.load(download, chunkNode, all.subList(0, needed), progress);
         ImageOrigin origin = new ImageOrigin(
                 source,
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
@@ -108,10 +123,10 @@ final class PublishedImagePull {
                 signer,
                 image.metadata());
         ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
-        String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(new LargerDisks(() -> member));
+        String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(disks);
         if (!register(name, image, entry, rootDisk, load)) {
             load = null;
-            ClusterDownload.load(download, member.chunks(), all, progress);
+            ClusterDownload.load(download, chunkNode, all, progress);
             register(name, image, entry, rootDisk, null);
         }
         if (image.kernel() != null) {
@@ -119,7 +134,7 @@ final class PublishedImagePull {
         }
         if (load != null) {
             current();
-            member.imageLoader().adopt(load, download);
+            imageLoader.adopt(load, download);
             notes.add("the disk is loading in the background");
         }
         return result(name, entry, all.size(), download.newChunks(), download.storedBytes());
@@ -137,15 +152,14 @@ final class PublishedImagePull {
 
     /** Returns false, and changes nothing, if {@code load} would replace a download from another address. */
     private boolean register(String name, PublishedImage image, ImageEntry entry, String rootDisk, ImageLoad load) {
-        return member.catalog()
-                .change("registering image " + name, now -> registration(now, name, image, entry, rootDisk, load))
+        return catalog.change("registering image " + name, now -> registration(now, name, image, entry, rootDisk, load))
                 .toCompletableFuture()
                 .join();
     }
 
     /** Waits until this node's view has caught up with the leader. */
     private Picture current() {
-        return member.catalog().current().toCompletableFuture().join();
+        return catalog.current().toCompletableFuture().join();
     }
 
     private String defaultName(Picture picture) {

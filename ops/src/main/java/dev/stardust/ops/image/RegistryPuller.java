@@ -7,6 +7,7 @@ import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.oci.Registries;
 import dev.stardust.chunk.oci.RemoteImage;
 import dev.stardust.chunk.oci.Source;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Failures;
@@ -15,11 +16,11 @@ import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.TempDirectory;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Imported;
 import dev.stardust.ops.resource.Images.Sought;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -41,7 +42,8 @@ import java.util.function.Supplier;
 /** Pulls OCI images. Registry credentials are kept only for the duration of a request. */
 public final class RegistryPuller {
     private final Settings settings;
-    private final Supplier<Member> node;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<ChunkNode> chunkNode;
     private final JobTracker jobs;
     private final HttpAccess web;
     private final ImageImports images;
@@ -50,9 +52,15 @@ public final class RegistryPuller {
     private final Map<Path, LayerCache> caches = new ConcurrentHashMap<>();
 
     public RegistryPuller(
-            Settings settings, Supplier<Member> node, JobTracker jobs, HttpAccess web, ImageImports images) {
+            Settings settings,
+            Supplier<Catalog> catalog,
+            Supplier<ChunkNode> chunkNode,
+            JobTracker jobs,
+            HttpAccess web,
+            ImageImports images) {
         this.settings = settings;
-        this.node = node;
+        this.catalog = catalog;
+        this.chunkNode = chunkNode;
         this.jobs = jobs;
         this.web = web;
         this.images = images;
@@ -60,7 +68,7 @@ public final class RegistryPuller {
 
     /** Finds the local image and the registries that a name refers to. */
     public CompletionStage<Sought> resolve(String name, boolean remote) {
-        return node.get().catalog().shown().thenApply(picture -> resolve(picture, name, remote));
+        return catalog.get().shown().thenApply(picture -> resolve(picture, name, remote));
     }
 
     private Sought resolve(Picture picture, String name, boolean remote) {
@@ -97,15 +105,15 @@ public final class RegistryPuller {
         Names.require("an image", name);
         List<Source> sources = settings.registries().sources(reference, request.plainHttp());
         BootRequest boot = request.boot() == null ? null : BootRequest.of(request.boot());
-        Member member = node.get();
-        return member.catalog()
+        ChunkNode chunkNode = this.chunkNode.get();
+        return catalog.get()
                 .current()
                 .thenCompose(picture -> jobs.run(Limit.REGISTRY, () -> {
                     ImageService.requireFree(picture, name, reference.toString());
                     try (TempDirectory work = TempDirectory.create(settings)) {
                         Path layout = Files.createDirectory(work.path().resolve("layout"));
                         RemoteImage image = RemoteImage.find(reference, sources, logins(request.logins()), layout, web);
-                        return pull(member, picture, name, reference, image, layout, boot, job);
+                        return pull(chunkNode, picture, name, reference, image, layout, boot, job);
                     } catch (IOException e) {
                         throw failure("pulling " + reference, e);
                     }
@@ -115,7 +123,7 @@ public final class RegistryPuller {
 
     /** Pulls the image unless the local one is up to date. {@code boot} is null if the request has no boot options. */
     private CompletionStage<Imported> pull(
-            Member member,
+            ChunkNode chunkNode,
             Picture picture,
             String name,
             Reference reference,
@@ -137,9 +145,8 @@ public final class RegistryPuller {
             BootRequest starts = boot == null ? BootRequest.AUTO : boot;
             // Its VMs may depend on a root that is not an overlay.
             boolean staysFlat = there != null && there.boot() != null && !there.layered() && starts.rootType() == null;
-            LayerChoice choice = staysFlat
-                    ? LayerChoice.FLAT
-                    : LayerChoice.of(starts, picture, member.chunks().tier(), job.caller());
+            LayerChoice choice =
+                    staysFlat ? LayerChoice.FLAT : LayerChoice.of(starts, picture, chunkNode.tier(), job.caller());
             // The shared cache would hand out a layer for its digest.
             image.fetch(
                     job.caller().isAdministrator() ? layers() : new LayerCache(layout.resolveSibling("layers")),

@@ -1,7 +1,7 @@
 package dev.stardust.ops.input;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,7 +11,7 @@ import java.nio.file.Path;
 public record TempDirectory(Path path) implements AutoCloseable {
     public static TempDirectory create(Settings settings) throws IOException {
         return new TempDirectory(
-                Files.createTempDirectory(Files.createDirectories(Member.temporary(settings)), "import-"));
+                Files.createTempDirectory(Files.createDirectories(DataLayout.temporary(settings.data())), "import-"));
     }
 
     @Override

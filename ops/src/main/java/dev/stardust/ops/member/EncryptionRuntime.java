@@ -2,6 +2,7 @@ package dev.stardust.ops.member;
 
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Keyring;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -24,19 +25,21 @@ import org.slf4j.LoggerFactory;
 public final class EncryptionRuntime {
     private static final Logger LOG = LoggerFactory.getLogger(EncryptionRuntime.class);
 
-    private final Member member;
+    private final String name;
     private final HostKeys keys;
     private final Path data;
     private Workers workers;
+    private ChunkStore store;
+    private BucketTier buckets;
 
     /** Null on a host that is not encrypted. */
     private HostEncryption conversion;
 
     /** Must come before all components that use the data directory. */
-    EncryptionRuntime(Member member, HostKeys keys, Components components) throws IOException {
-        this.member = member;
+    EncryptionRuntime(Settings settings, Identity identity, HostKeys keys, Components components) throws IOException {
+        name = settings.name();
         this.keys = keys;
-        data = member.settings().data();
+        data = settings.data();
         try {
             if (!HostSystem.IS_LINUX) {
                 throw new IOException(HostSystem.needsLinux("shared memory"));
@@ -50,7 +53,7 @@ public final class EncryptionRuntime {
         }
         if (keys.isHostEncrypted()) {
             Keyring.add(data, new DataKey(keys.dataKey()));
-            new PlainFiles(data).remove(member.identity().raftFolder(data));
+            new PlainFiles(data).remove(identity.raftFolder(data));
             new PlainFiles(data).warnings().forEach(LOG::warn);
             if (!DataKey.hasNativeCiphers()) {
                 LOG.warn("libgcrypt.so.20 is missing, so encrypted disks are slow: install libgcrypt");
@@ -70,10 +73,12 @@ public final class EncryptionRuntime {
         }
     }
 
-    void start(Workers running, Components components) {
-        workers = running;
+    void start(Workers workers, ChunkStore store, BucketTier buckets, Components components) {
+        this.workers = workers;
+        this.store = store;
+        this.buckets = buckets;
         if (keys.isHostEncrypted()) {
-            conversion = components.add(HostEncryption.start(data, member.store(), workers));
+            conversion = components.add(HostEncryption.start(data, store, workers));
         }
     }
 
@@ -84,7 +89,6 @@ public final class EncryptionRuntime {
 
     /** Examines this host's files. Blocks. */
     public Encryption.HostProgress progress() throws IOException {
-        String name = member.settings().name();
         String master = keys.masterId().orElse(null);
         if (conversion == null) {
             String obstacle = master == null
@@ -92,10 +96,10 @@ public final class EncryptionRuntime {
                     : new PlainFiles(data).obstacle(workers.machines()).orElse(null);
             return new Encryption.HostProgress(name, Encryption.OFF, master, null, null, null, obstacle, List.of());
         }
-        boolean hasKey = member.store().key().isPresent();
+        boolean hasKey = store.key().isPresent();
         long layers = conversion.plainBytes();
-        long chunks = member.store().plainBytes();
-        long bucket = member.buckets().plainBytes();
+        long chunks = store.plainBytes();
+        long bucket = buckets.plainBytes();
         boolean done = hasKey && layers == 0 && chunks == 0 && bucket == 0;
         return new Encryption.HostProgress(
                 name,
@@ -106,10 +110,7 @@ public final class EncryptionRuntime {
                 bucket,
                 done
                         ? null
-                        : conversion
-                                .problem()
-                                .or(member.buckets()::encryptionProblem)
-                                .orElse(null),
+                        : conversion.problem().or(buckets::encryptionProblem).orElse(null),
                 new PlainFiles(data).warnings());
     }
 }

@@ -1,10 +1,7 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.api.Failures;
+import dev.stardust.ops.api.FileExecutor;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 
 /**
  * Blocking file I/O that is done on behalf of an API request.
@@ -15,18 +12,8 @@ import java.io.UncheckedIOException;
 public interface FileWork<T> {
     T run() throws IOException;
 
-    /**
-     * Runs the work. An I/O error becomes a {@code REFUSED} error, because the user must fix the file. A full disk is
-     * passed on, so that it gets the common message.
-     */
+    /** Runs the work, and reports an I/O error as {@link FileExecutor#call} does. */
     static <T> T done(FileWork<T> work) {
-        try {
-            return work.run();
-        } catch (IOException e) {
-            if (Failures.diskFull(e)) {
-                throw new UncheckedIOException(e);
-            }
-            throw new ClusterException(ErrorCode.REFUSED, e.getMessage() == null ? e.toString() : e.getMessage());
-        }
+        return FileExecutor.call(work::run);
     }
 }

@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.ring.RingMembership;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -35,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * Registers this host in the cluster state and renews the lease that marks it as alive. It also remembers why the leases
  * of other hosts ended.
  */
-final class HostLease {
+final class HostLease implements Liveness {
     private static final Logger LOG = LoggerFactory.getLogger(HostLease.class);
 
     /** Limits the wait at shutdown, because the last nodes of a cluster to stop have no quorum. */
@@ -66,7 +67,8 @@ final class HostLease {
         });
     }
 
-    Optional<String> whyEnded(String host) {
+    @Override
+    public Optional<String> whyLost(String host) {
         return Optional.ofNullable(endReasons.get(LeaseKeeper.leaseOf(host)));
     }
 
@@ -121,11 +123,18 @@ final class HostLease {
         return new RingMembership(registry).join(hostId, RING_WEIGHT, REPLICATION);
     }
 
-    Duration remaining() {
+    @Override
+    public Duration leaseRemaining() {
         return Duration.ofNanos(Math.max(0, validUntilNs - Fence.nowNs()));
     }
 
-    boolean isExpired() {
+    @Override
+    public boolean lacksMajority() {
+        return isCutOff() || !registry.reachesMajority();
+    }
+
+    @Override
+    public boolean isCutOff() {
         return Fence.nowNs() - validUntilNs > 0;
     }
 

@@ -3,6 +3,8 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.disk.LargerDisks;
+import dev.stardust.ops.store.RingReconciler;
 import dev.stardust.scheduler.collect.Collector;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.scheduler.host.Caretaker;
@@ -56,7 +58,7 @@ public final class Keepers implements AutoCloseable {
             components.add(fence);
         }
         components.add(member.shutdown());
-        LargerDisks disks = new LargerDisks(() -> member);
+        LargerDisks disks = new LargerDisks(member.settings().data(), member::catalog, member::chunks);
         components.add(new Caretaker(
                 member.identity().hostId(),
                 member.catalog(),

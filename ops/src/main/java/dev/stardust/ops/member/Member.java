@@ -19,6 +19,17 @@ import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.keys.ClusterKeyStore;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.api.FileExecutor;
+import dev.stardust.ops.disk.ImageLoader;
+import dev.stardust.ops.disk.ImageServer;
+import dev.stardust.ops.host.Liveness;
+import dev.stardust.ops.host.SelfTestRuntime;
+import dev.stardust.ops.host.VmClient;
+import dev.stardust.ops.store.CheckRoots;
+import dev.stardust.ops.store.DiskSpaceMonitor;
+import dev.stardust.ops.store.StoreChecks;
+import dev.stardust.ops.store.SurplusChunks;
+import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
@@ -54,6 +65,9 @@ import org.apache.pekko.actor.typed.ActorRef;
 /**
  * The runtime of a node that belongs to a cluster. It starts the node's components in dependency order, gives the API
  * access to them, and stops them in reverse order.
+ *
+ * <p>Only the wiring knows this class. A join, a recovery, or a switch to TLS or encryption replaces the member and all
+ * its components, so a service that outlives the member takes a {@code Supplier} of each component that it needs.
  */
 public final class Member implements AutoCloseable {
     /**
@@ -74,11 +88,15 @@ public final class Member implements AutoCloseable {
     private final HostDirectory directory;
     private final Components components = new Components();
     private final Lane blocking = Background.shared().lane("node-io", BLOCKING_THREADS);
+    private final FileExecutor io = new FileExecutor(blocking);
     private final Catalog catalog;
     private final Hosts hosts;
     private final HostLease lease;
     private final HostShutdown shutdown = new HostShutdown(this);
+
+    /** Held while surplus chunks are removed, and during a replication pass; see {@link SurplusChunks#isSettled}. */
     private final Object chunkPlacement = new Object();
+
     private final CompletableFuture<Void> left = new CompletableFuture<>();
     private ClusterKeyStore keys;
     private EncryptionRuntime encryption;
@@ -160,10 +178,10 @@ public final class Member implements AutoCloseable {
         CompletionStage<Hypervisors> probe = VmRuntime.probeHypervisors(settings, blocking);
         components.add(lease.watchEnds());
         keys = components.add(new ClusterKeyStore(registry, hostId, hostKeys, this::hostsWithKeyStore));
-        encryption = new EncryptionRuntime(this, hostKeys, components);
+        encryption = new EncryptionRuntime(settings, identity, hostKeys, components);
         storage = new StorageRuntime(this, ChunkPeers.of(directory, () -> node.classicSystem()), components);
         vms = new VmRuntime(this, storage, launcher, workerMain, probe, components);
-        encryption.start(vms.workers(), components);
+        encryption.start(vms.workers(), store(), buckets(), components);
         keepers = new Keepers(hostId, data, catalog, vms.workers(), HostSystem.IS_LINUX && launcher.startsProcesses());
         vms.resume(keepers, components);
         memoryRuntime = new MemoryRuntime(this, vms);
@@ -174,7 +192,9 @@ public final class Member implements AutoCloseable {
 
         vms.startClusterNetwork();
         keepers.startBeforeActors(registry, chunks(), data);
-        checks = new StoreChecks(this);
+        CheckRoots checkRoots = new CheckRoots(hostId, data, catalog, registry, hosts);
+        SurplusChunks surplusChunks = new SurplusChunks(catalog, chunks(), tiers(), checkRoots, chunkPlacement);
+        checks = new StoreChecks(data, catalog, chunks(), tiers(), keepers.events(), io, checkRoots, surplusChunks);
         NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
                 self,
@@ -192,8 +212,8 @@ public final class Member implements AutoCloseable {
                 keepers.events(),
                 List.of(data, store().mover().homePath())));
         components.add(keepers).startAfterActors(this);
-        imageLoader = components.add(new ImageLoader(this));
-        ImageServer.start(settings).ifPresent(components::add);
+        imageLoader = components.add(new ImageLoader(hostId, data, catalog, registry, chunks(), keepers.events()));
+        ImageServer.start(settings.storage(), settings.bind()).ifPresent(components::add);
         storage.tiers().start();
         components.add(checks).start();
         guardian.awaitInventory();
@@ -263,22 +283,17 @@ public final class Member implements AutoCloseable {
 
     /** Returns whether this host's lease has run out because no quorum confirmed a renewal. */
     public boolean isCutOff() {
-        return lease.isExpired();
+        return lease.isCutOff();
     }
 
     /** Returns whether the lease has run out or a quorum is unreachable right now. Blocks briefly. */
     public boolean lacksMajority() {
-        return isCutOff() || !registry.reachesMajority();
+        return lease.lacksMajority();
     }
 
-    /** Returns the time until this host's lease runs out, or zero. */
-    public Duration leaseRemaining() {
-        return lease.remaining();
-    }
-
-    /** Held while surplus chunks are removed, and during a replication pass; see {@link SurplusChunks#isSettled}. */
-    Object chunkPlacement() {
-        return chunkPlacement;
+    /** Internal: not part of the supported API. */
+    public Liveness liveness() {
+        return lease;
     }
 
     /** Internal: not part of the supported API. */
@@ -402,7 +417,12 @@ public final class Member implements AutoCloseable {
 
     /** Runs blocking file I/O on the node's I/O threads. */
     public <T> CompletableFuture<T> withFiles(FileWork<T> work) {
-        return CompletableFuture.supplyAsync(() -> FileWork.done(work), blocking);
+        return io.submit(work::run);
+    }
+
+    /** Internal: not part of the supported API. */
+    public FileExecutor io() {
+        return io;
     }
 
     /** Returns the typed view of the cluster state. */
@@ -433,12 +453,17 @@ public final class Member implements AutoCloseable {
     /** Sends a request to the host of a VM. Fails if the VM does not exist or its host is unreachable. */
     public <R> CompletionStage<R> askHostOf(
             String vm, Duration timeout, String what, Function<ActorRef<R>, HostActor.Command> message) {
-        return catalog.shown().thenCompose(picture -> hostDesk().ask(picture.requireAlive(vm), timeout, what, message));
+        return vmClient().ask(vm, timeout, what, message);
+    }
+
+    /** Internal: not part of the supported API. */
+    public VmClient vmClient() {
+        return new VmClient(catalog, hostDesk());
     }
 
     /** Returns why a host's lease ended, if this node saw it end. */
     public Optional<String> whyLost(String hostId) {
-        return lease.whyEnded(hostId);
+        return lease.whyLost(hostId);
     }
 
     @Override

@@ -2,8 +2,10 @@ package dev.stardust.ops.member;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.load.HostCaches;
+import dev.stardust.ops.load.LoadRecorder;
+import dev.stardust.ops.load.MemoryQueries;
 import dev.stardust.scheduler.load.CpuPublisher;
 import dev.stardust.scheduler.pressure.PressureHost;
 import dev.stardust.scheduler.pressure.PressureMonitor;
@@ -12,36 +14,17 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.memory.Ksm;
 import dev.stardust.vm.memory.MemoryMeter;
-import dev.stardust.vm.memory.VmMemory;
 import java.io.IOException;
-import java.time.Duration;
-import java.util.Map;
-import java.util.NavigableMap;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Starts the components that watch a host's memory and CPUs, and reports its VMs' memory at {@code /user/memory}.
+ * Starts the components that watch a host's memory and CPUs.
  *
  * <p>Internal: not part of the supported API.
  */
 public final class MemoryRuntime {
-    private static final String NAME = "memory";
-    private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final long KSM_POLL_MS = 1_000;
-
-    /** This many VMs always fit in one message. */
-    private static final int VMS_PER_PAGE = 1_000;
-
-    /** Requests the VMs whose names follow {@code after}. */
-    record Query(String after, ActorRef<Page> replyTo) implements ClusterMessage {}
-
-    record Page(Map<String, VmMemory> vms) implements ClusterMessage {}
 
     private final Member member;
     private final MemoryMeter meter;
@@ -55,18 +38,14 @@ public final class MemoryRuntime {
         this.member = member;
         this.vms = vms;
         meter = new MemoryMeter(vms.workers());
-        recorder = new LoadRecorder(member, vms.workers(), meter);
+        recorder = new LoadRecorder(
+                member.identity().hostId(), member.settings().data(), member.catalog(), vms.workers(), meter);
     }
 
     void spawn(ActorContext<?> context, ActorRef<HostActor.Command> host) {
         hostActor = host;
         context.spawn(recorder.behavior(), LoadRecorder.NAME);
-        context.spawn(
-                Behaviors.<Query>receiveMessage(query -> {
-                    var unused = member.withFiles(() -> page(query.after())).thenAccept(query.replyTo()::tell);
-                    return Behaviors.same();
-                }),
-                NAME);
+        context.spawn(MemoryQueries.create(meter, member.io()), MemoryQueries.NAME);
     }
 
     /** Call it after {@link #spawn}. */
@@ -80,7 +59,8 @@ public final class MemoryRuntime {
                     member.leader(),
                     vms.workers(),
                     member.keepers().events(),
-                    new HostCaches(member, vms));
+                    new HostCaches(
+                            member.settings().data(), member.tiers(), member.io(), vms.drivers(), vms.leftMemories()));
             pressure = components.add(
                     new PressureMonitor(host, meter, vms.drivers().admission()));
             components.add(recorder).start();
@@ -109,33 +89,5 @@ public final class MemoryRuntime {
     /** Measures this host. Blocks briefly. */
     public MemoryMeter.Sample measure() {
         return meter.measureAll();
-    }
-
-    private Page page(String after) {
-        return new Page(new TreeMap<>(measure().vms())
-                .tailMap(after, false).entrySet().stream()
-                        .limit(VMS_PER_PAGE)
-                        .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue)));
-    }
-
-    /** Returns the memory of any host's VMs, by name. */
-    public CompletionStage<Map<String, VmMemory>> ofHost(String host) {
-        return read(host, new TreeMap<>());
-    }
-
-    private CompletionStage<Map<String, VmMemory>> read(String host, NavigableMap<String, VmMemory> known) {
-        return member.hosts()
-                .<Query, Page>ask(
-                        host,
-                        NAME,
-                        TIMEOUT,
-                        "measuring memory",
-                        replyTo -> new Query(known.isEmpty() ? "" : known.lastKey(), replyTo))
-                .thenCompose(page -> {
-                    known.putAll(page.vms());
-                    return page.vms().size() < VMS_PER_PAGE
-                            ? CompletableFuture.completedStage(known)
-                            : read(host, known);
-                });
     }
 }

@@ -5,6 +5,10 @@ import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.offline.OfflineMoves;
+import dev.stardust.ops.disk.LargerDisks;
+import dev.stardust.ops.host.WorkerEventRouter;
+import dev.stardust.ops.store.StoreChecks;
+import dev.stardust.ops.tier.TierQueries;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
@@ -58,7 +62,7 @@ final class NodeGuardian {
             ActorRef<Migrations.Command> migrations = context.spawn(vms.migrationsBehavior(host), Migrations.NAME);
             context.spawn(vms.offlineMovesBehavior(host), OfflineMoves.NAME);
             context.spawn(vms.surplusCopiesBehavior(host), SurplusCopies.NAME);
-            LargerDisks disks = new LargerDisks(() -> member);
+            LargerDisks disks = new LargerDisks(member.settings().data(), member::catalog, member::chunks);
             context.spawn(
                     Scheduler.create(
                             member.catalog(),
@@ -70,7 +74,7 @@ final class NodeGuardian {
             context.spawn(EventWatch.create(member.keepers().events()), EventWatch.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
-            context.spawn(TierQueries.create(member), TierQueries.NAME);
+            context.spawn(TierQueries.create(member.tiers(), member.io()), TierQueries.NAME);
             context.spawn(member.checks().behavior(), StoreChecks.NAME);
             member.memoryRuntime().spawn(context, host);
             machineEvents.to(host, migrations);

@@ -9,6 +9,10 @@ import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.PeerWire;
 import dev.stardust.migration.actor.PostCopyReport;
 import dev.stardust.migration.offline.OfflineMoves;
+import dev.stardust.ops.load.LoadRecorder;
+import dev.stardust.ops.load.MemoryQueries;
+import dev.stardust.ops.store.StoreChecks;
+import dev.stardust.ops.tier.TierQueries;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Move;
 import dev.stardust.scheduler.actor.MoveOffline;
@@ -94,8 +98,8 @@ public final class NodeWireTypes {
                 .register("tiers.response", 1, TierQueries.Response.class)
                 .register("checks.query", 1, StoreChecks.Query.class)
                 .register("checks.response", 1, StoreChecks.Response.class)
-                .register("memory.query", 1, MemoryRuntime.Query.class)
-                .register("memory.page", 1, MemoryRuntime.Page.class)
+                .register("memory.query", 1, MemoryQueries.Query.class)
+                .register("memory.page", 1, MemoryQueries.Page.class)
                 .register("history.query", 1, LoadRecorder.Query.class)
                 .register("history.points", 1, LoadRecorder.Points.class)
                 .register("events.watch", 1, EventWatch.Await.class)

@@ -18,6 +18,9 @@ import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.Sockets;
+import dev.stardust.ops.host.WorkerEventRouter;
+import dev.stardust.ops.tier.GuestChunks;
+import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.VmDisks;
 import dev.stardust.vm.catalog.HostEntry;
@@ -71,7 +74,7 @@ final class StorageRuntime {
         saves = components.add(SaveDirectories.open(data, tierSettings.saves()));
         store = components.add(tierSettings.openStore(DataLayout.segments(data)).compressing(settings.zstdLevel()));
         EncryptionRuntime.unlock(store, data);
-        new Leftovers(data).delete(Member.temporary(settings), DiskFile::removeLeftovers);
+        new Leftovers(data).delete(DataLayout.temporary(data), DiskFile::removeLeftovers);
         member.catalog().holdBy(store);
         RingView ring = new RingView();
         components.add(ring.follow(member.registry()));
@@ -91,8 +94,16 @@ final class StorageRuntime {
         ChunkTier ringTier = chunks.tier();
         DiskArrivals arrivals = components.add(new DiskArrivals(store, ringTier, QUIET_MS));
         firstReads = new FirstReads(member.registry(), chunks::tier, arrivals, RECORD_READS_MS, member.blocking());
-        tiers = components.add(
-                new HostTiers(member, chunks, arrivals, memory, firstReads.lists(), tierSettings.limits(), saves));
+        tiers = components.add(new HostTiers(
+                data,
+                member.catalog(),
+                member.registry(),
+                chunks,
+                arrivals,
+                memory,
+                firstReads.lists(),
+                tierSettings.limits(),
+                saves));
         machineEvents = new WorkerEventRouter(
                 components.add(new DiskOwners(arrivals)),
                 tiers,

@@ -12,6 +12,8 @@ import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.migration.postcopy.PostCopies;
 import dev.stardust.migration.postcopy.PostCopy;
+import dev.stardust.ops.host.InventoryReader;
+import dev.stardust.ops.host.SelfTestRuntime;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.ops.rights.WorkerGroups;
 import dev.stardust.scheduler.host.CatalogCare;
@@ -150,8 +152,9 @@ final class VmRuntime {
                 boots,
                 blocking,
                 StandardHooks::of));
-        selfTest = SelfTestRuntime.applies(settings, hypervisors)
-                ? Optional.of(components.add(new SelfTestRuntime(member, vmHost.services(), workerSettings)))
+        selfTest = SelfTestRuntime.applies(settings.hypervisor(), hypervisors)
+                ? Optional.of(
+                        components.add(new SelfTestRuntime(hostId, data, catalog, vmHost.services(), workerSettings)))
                 : Optional.empty();
         clusterNetwork = components.add(new ClusterNetwork(
                 new ClusterNetwork.Host(
@@ -174,7 +177,7 @@ final class VmRuntime {
                 new MovingDisks(vmHost, storage.chunks(), catalog, components.add(new KeptDisks(data, catalog::now)));
         components.add(() -> postCopies.ifPresent(PostCopies::close));
         replicas = components.add(
-                new Replicas(hostId, catalog, storage.chunks(), vmHost, saver, Member.temporary(settings)));
+                new Replicas(hostId, catalog, storage.chunks(), vmHost, saver, DataLayout.temporary(data)));
         storage.machineEvents().onOutbox(replicas::look);
     }
 

@@ -1,6 +1,6 @@
 /**
- * The runtime of a node that belongs to a cluster: its settings, the start-up of its components, and background tasks
- * such as chunk replication and voter replacement.
+ * A node's membership in its cluster: its settings, identity and lease, the wiring that starts its components, and its
+ * reactions to hosts that join or leave.
  *
  * <p>Internal: not part of the supported API.
  */

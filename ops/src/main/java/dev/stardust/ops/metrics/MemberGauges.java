@@ -1,16 +1,22 @@
 package dev.stardust.ops.metrics;
 
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.s3.BackupStore;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.ops.member.BackupSchedule;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.backup.BackupSchedule;
+import dev.stardust.ops.host.Liveness;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.SingleCount;
-import dev.stardust.ops.member.StoreChecks;
 import dev.stardust.ops.resource.Tiers;
+import dev.stardust.ops.store.StoreChecks;
+import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.HostState;
@@ -29,8 +35,7 @@ import java.util.stream.Collectors;
 final class MemberGauges {
     private MemberGauges() {}
 
-    static void raft(Member member, Samples out) {
-        RaftRegistry raft = member.registry();
+    static void raft(RaftRegistry raft, Liveness liveness, Samples out) {
         out.flag(
                 "raft_is_leader",
                 "Whether this node is the leader.",
@@ -54,14 +59,14 @@ final class MemberGauges {
         out.add(
                 "lease_remaining_seconds",
                 "The time until this host's lease expires.",
-                member.leaseRemaining().toMillis() / 1e3);
+                liveness.leaseRemaining().toMillis() / 1e3);
     }
 
-    static void cluster(Member member, Samples out) {
-        if (member.isCutOff()) {
+    static void cluster(Catalog catalog, RaftRegistry registry, Liveness liveness, BucketTier bucketTier, Samples out) {
+        if (liveness.isCutOff()) {
             return; // A stale view would contradict the nodes that have a quorum.
         }
-        Picture picture = member.catalog().now();
+        Picture picture = catalog.now();
         for (HostState state : HostState.values()) {
             Set<String> hosts = picture.hosts().keySet().stream()
                     .filter(host -> picture.stateOf(host) == state)
@@ -77,21 +82,20 @@ final class MemberGauges {
                         "cluster_host_dead", "A host whose lease has expired.", 1, "host", picture.hostName(host)));
             }
         }
-        long voters = member.registry().voters().stream()
-                .filter(picture.living()::contains)
-                .count();
+        long voters =
+                registry.voters().stream().filter(picture.living()::contains).count();
         out.add("cluster_voters_alive", "The voters that hold a lease.", voters);
         out.add(
                 "cluster_snapshots",
                 "The cluster's VM snapshots.",
                 picture.all(Kind.SNAPSHOTS).size());
-        backups(member, picture, out);
+        backups(bucketTier, picture, out);
     }
 
-    private static void backups(Member member, Picture picture, Samples out) {
+    private static void backups(BucketTier bucketTier, Picture picture, Samples out) {
         Optional<BackupSchedule> schedule = BackupSchedule.in(picture);
         // A schedule that never succeeds must raise the alert too.
-        Optional<Long> sinceMs = member.buckets()
+        Optional<Long> sinceMs = bucketTier
                 .state()
                 .latestBackup()
                 .map(name -> BackupStore.timeOf(name).toEpochMilli())
@@ -106,9 +110,9 @@ final class MemberGauges {
                 schedule.map(scheduled -> scheduled.settings().everyS()).orElse(0));
     }
 
-    static void host(Member member, Samples out) {
-        for (HostView host : HostView.of(member.catalog().now())) {
-            if (host.id().equals(member.identity().hostId())) {
+    static void host(Identity identity, Catalog catalog, Samples out) {
+        for (HostView host : HostView.of(catalog.now())) {
+            if (host.id().equals(identity.hostId())) {
                 out.add("host_memory_bytes", "This host's memory for VMs.", (long) host.memoryMib() << 20);
                 out.add("host_memory_reserved_bytes", "The memory that VMs reserve.", (long) host.usedMib() << 20);
                 out.flag("host_drained", "Whether this host is drained.", host.drained());
@@ -117,14 +121,8 @@ final class MemberGauges {
         }
     }
 
-    static void vms(Member member, Samples out) {
-        vms(
-                member.hostDesk()
-                        .look(member.identity().hostId())
-                        .toCompletableFuture()
-                        .join()
-                        .values(),
-                out);
+    static void vms(Identity identity, HostDesk hostDesk, Samples out) {
+        vms(hostDesk.look(identity.hostId()).toCompletableFuture().join().values(), out);
     }
 
     static void vms(Collection<VmView> vms, Samples out) {
@@ -139,13 +137,9 @@ final class MemberGauges {
         out.add("vms_unhealthy", "The running VMs that fail their health check.", unhealthy);
     }
 
-    static void memory(Member member, Samples out) {
-        MemoryMeter.Sample sample = member.memoryRuntime().measure();
+    static void memory(MemoryMeter.Sample sample, String shortage, Samples out) {
         out.add("host_memory_used_bytes", "The measured memory of VMs and their workers.", sample.usedBytes());
-        out.flag(
-                "host_memory_pressure",
-                "Whether this host is short of memory.",
-                !member.memoryRuntime().shortage().isEmpty());
+        out.flag("host_memory_pressure", "Whether this host is short of memory.", !shortage.isEmpty());
         Collection<VmMemory> vms = sample.vms().values();
         out.add(
                 "vms_memory_private_bytes",
@@ -157,14 +151,20 @@ final class MemberGauges {
                 vms.stream().mapToLong(VmMemory::sharedBytes).sum());
     }
 
-    static void store(Member member, Samples out) {
-        StoreStats stats = member.store().stats();
+    static void store(
+            Identity identity,
+            Catalog catalog,
+            RaftRegistry registry,
+            ChunkNode chunkNode,
+            StoreChecks checks,
+            Samples out) {
+        StoreStats stats = chunkNode.store().stats();
         out.add("store_chunks", "The chunks on this host.", stats.chunks());
         out.add("store_raw_bytes", "The size of the chunks before compression.", stats.rawBytes());
         out.add("store_stored_bytes", "The size of the chunks on disk.", stats.storedBytes());
-        replication(member, stats.chunks(), out);
-        Picture picture = member.catalog().now();
-        StoreChecks.Progress check = member.checks().progress();
+        replication(identity, catalog, registry, chunkNode, stats.chunks(), out);
+        Picture picture = catalog.now();
+        StoreChecks.Progress check = checks.progress();
         out.add(
                 "check_age_seconds",
                 "The time since the last complete check of this host's chunks.",
@@ -179,8 +179,8 @@ final class MemberGauges {
                 check.lostObjects());
     }
 
-    static void tiers(Member member, Samples out) {
-        for (Tiers.Tier tier : member.tiers().status()) {
+    static void tiers(HostTiers hostTiers, Samples out) {
+        for (Tiers.Tier tier : hostTiers.status()) {
             String[] labels = {"tier", tier.tier()};
             out.add("tier_used_bytes", "The bytes in a storage tier.", tier.usedBytes(), labels);
             out.add(
@@ -198,10 +198,11 @@ final class MemberGauges {
         }
     }
 
-    private static void replication(Member member, long chunks, Samples out) {
-        String self = member.identity().hostId();
-        Picture picture = member.catalog().now();
-        CopyEntry due = CopyEntry.due(member.chunks().currentRing().snapshot(), picture);
+    private static void replication(
+            Identity identity, Catalog catalog, RaftRegistry registry, ChunkNode chunkNode, long chunks, Samples out) {
+        String self = identity.hostId();
+        Picture picture = catalog.now();
+        CopyEntry due = CopyEntry.due(chunkNode.currentRing().snapshot(), picture);
         CopyEntry done = picture.find(Kind.COPIES, self).orElse(due);
         int percent = done.percentOf(due);
         out.add("replication_progress_ratio", "The progress of copying chunks to other hosts.", percent / 100.0);
@@ -213,9 +214,7 @@ final class MemberGauges {
         if (picture.living().equals(Set.of(self))) {
             single = OptionalLong.of(chunks);
         } else {
-            single = percent == 100
-                    ? OptionalLong.of(0)
-                    : SingleCount.toldBy(self, member.registry().now(), due);
+            single = percent == 100 ? OptionalLong.of(0) : SingleCount.toldBy(self, registry.now(), due);
         }
         single.ifPresent(
                 count -> out.add("replication_single_copy_chunks", "The chunks whose only live copy is here.", count));

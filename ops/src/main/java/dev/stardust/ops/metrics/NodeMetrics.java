@@ -5,7 +5,6 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.ops.api.Monitoring;
 import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Member;
 import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,9 +16,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The metrics and the readiness of a node. Measurements wait in a queue until a scrape, or until a batch is full. So
@@ -34,7 +33,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private final String name;
     private final File data;
     private final Supplier<Identity> identity;
-    private final Supplier<Optional<Member>> member;
+    private final GaugeWiring gauges;
     private final List<GaugeCollector> collectors;
     private final Executor threads = Background.shared().executor("metrics");
     private final Queue<Consumer<Meters>> pending = new ConcurrentLinkedQueue<>();
@@ -45,30 +44,19 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
 
     private Meters meters;
 
-    /** @param member returns the node's runtime without waiting, or empty while it has none */
-    public NodeMetrics(String name, Path data, Supplier<Identity> identity, Supplier<Optional<Member>> member) {
+    public NodeMetrics(String name, Path data, Supplier<Identity> identity, GaugeWiring gauges) {
         this.name = name;
         this.data = data.toFile();
         this.identity = identity;
-        this.member = member;
-        collectors = List.of(
-                new GaugeCollector("node", this::node),
-                new GaugeCollector("disk", this::disk),
-                ofMember("raft", MemberGauges::raft),
-                ofMember("cluster", MemberGauges::cluster),
-                ofMember("host", MemberGauges::host),
-                ofMember("vms", MemberGauges::vms),
-                ofMember("memory", MemberGauges::memory),
-                ofMember("tiers", MemberGauges::tiers),
-                ofMember("store", MemberGauges::store));
-    }
-
-    private GaugeCollector ofMember(String group, BiConsumer<Member, Samples> read) {
-        return new GaugeCollector(group, out -> member.get().ifPresent(running -> read.accept(running, out)));
+        this.gauges = gauges;
+        collectors = Stream.concat(
+                        Stream.of(new GaugeCollector("node", this::node), new GaugeCollector("disk", this::disk)),
+                        gauges.collectors().stream())
+                .toList();
     }
 
     private NodeState state() {
-        return NodeState.of(identity.get(), member.get());
+        return gauges.state().orElseGet(() -> NodeState.withoutMember(identity.get()));
     }
 
     private void node(Samples out) {
@@ -131,8 +119,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private void applyPending() {
         if (meters == null) {
             meters = new Meters();
-            meters.add(new TierLatencies(
-                    () -> member.get().map(running -> running.store().reads())));
+            meters.add(new TierLatencies(gauges::tierReads));
         }
         while (!pending.isEmpty()) {
             pending.remove().accept(meters);

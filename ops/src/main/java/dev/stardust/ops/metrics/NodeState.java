@@ -1,7 +1,8 @@
 package dev.stardust.ops.metrics;
 
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Member;
 import java.util.Locale;
 import java.util.Optional;
 
@@ -19,10 +20,12 @@ enum NodeState {
     }
 
     /** Uses only local knowledge, so that probes without a token cause no traffic between nodes. */
-    static NodeState of(Identity identity, Optional<Member> member) {
-        return member.map(running ->
-                        running.isCutOff() || running.registry().leader().isEmpty() ? NO_QUORUM : READY)
-                .orElse(identity.cluster().isEmpty() ? STANDBY : STARTING);
+    static NodeState ofMember(Liveness liveness, RaftRegistry registry) {
+        return liveness.isCutOff() || registry.leader().isEmpty() ? NO_QUORUM : READY;
+    }
+
+    static NodeState withoutMember(Identity identity) {
+        return identity.cluster().isEmpty() ? STANDBY : STARTING;
     }
 
     String label() {

@@ -31,9 +31,7 @@ record AuditQuery(ClusterSession session, NodeKeys keys, AuditLog log) {
         if (limit < 1 || limit > MAX_LIMIT) {
             throw new ClusterException(ErrorCode.USAGE, "the limit must be from 1 to " + MAX_LIMIT + " records");
         }
-        Picture picture = session.currentMember()
-                .map(member -> member.catalog().now())
-                .orElseGet(() -> Picture.of(session.state()));
+        Picture picture = session.picture();
         String query = Stream.of("sinceMs", "untilMs", "token", "limit")
                 .filter(name -> !call.all(name).isEmpty())
                 .map(name -> "&" + name + "=" + ApiClient.escape(call.word(name)))

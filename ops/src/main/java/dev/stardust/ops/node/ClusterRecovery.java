@@ -353,8 +353,7 @@ final class ClusterRecovery implements AutoCloseable {
     private void awaitAll(Set<String> hosts) throws InterruptedException {
         if (!RetryPolicy.POLL
                 .within(Duration.ofNanos(JOINED_WITHIN_NS))
-                .awaitInterruptibly(
-                        () -> session.member().catalog().now().living().containsAll(hosts))) {
+                .awaitInterruptibly(() -> session.catalog().now().living().containsAll(hosts))) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
                     "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node"

@@ -22,7 +22,9 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -213,6 +215,21 @@ final class ClusterSession implements AutoCloseable {
 
     Optional<Member> currentMember() {
         return Optional.ofNullable(member);
+    }
+
+    /** Returns the running member's catalog. Waits and fails like {@link #member}. */
+    Catalog catalog() {
+        return member().catalog();
+    }
+
+    /** Returns the running member's catalog, unless this host's lease has run out. */
+    Optional<Catalog> catalogWithQuorum() {
+        return currentMember().filter(running -> !running.isCutOff()).map(Member::catalog);
+    }
+
+    /** Returns the typed view of {@link #state}. */
+    Picture picture() {
+        return currentMember().map(running -> running.catalog().now()).orElseGet(() -> Picture.of(state()));
     }
 
     /** Returns the local copy of the cluster state, however stale it is. */

@@ -90,8 +90,7 @@ final class EncryptionSwitch {
 
     private synchronized void switchAll(String recoveryKey, Consumer<ClusterProgress> listener)
             throws IOException, InterruptedException {
-        Picture picture =
-                session.member().catalog().current().toCompletableFuture().join();
+        Picture picture = session.catalog().current().toCompletableFuture().join();
         picture.requireLevel(HostEntry.STORAGE_LEVEL);
         requireNoProblem("cannot encrypt the cluster", status(), host -> !isOn(host));
         if (recoveryKey != null) {
@@ -237,7 +236,7 @@ final class EncryptionSwitch {
     }
 
     private ClusterProgress askAll(Operation<Void, HostProgress> operation, Supplier<HostProgress> here) {
-        List<CompletableFuture<HostProgress>> asked = session.member().catalog().now().hosts().keySet().stream()
+        List<CompletableFuture<HostProgress>> asked = session.catalog().now().hosts().keySet().stream()
                 .map(host -> Peers.inBackground(() -> ask(host, operation, here)))
                 .toList();
         List<HostProgress> hosts = asked.stream()
@@ -258,12 +257,12 @@ final class EncryptionSwitch {
     }
 
     private Map<String, String> others() {
-        return new Peers(session, keys).others(session.member().catalog().now());
+        return new Peers(session, keys).others(session.catalog().now());
     }
 
     /** Reports a failure as the host's problem. */
     private HostProgress ask(String host, Operation<Void, HostProgress> operation, Supplier<HostProgress> here) {
-        Picture picture = session.member().catalog().now();
+        Picture picture = session.catalog().now();
         try {
             return host.equals(session.identity().hostId())
                     ? here.get()

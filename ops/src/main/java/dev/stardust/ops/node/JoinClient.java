@@ -108,7 +108,7 @@ interface JoinClient {
         return new JoinClient() {
             @Override
             public long generation() {
-                return member.member().identity().generation();
+                return member.generation();
             }
 
             @Override

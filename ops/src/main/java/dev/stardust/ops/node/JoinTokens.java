@@ -79,7 +79,7 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
             change(
                     "using a join token",
                     picture -> use(picture, token, Objects.requireNonNullElse(request.hostKey(), "")));
-            session.member().catalog().current().toCompletableFuture().join();
+            session.catalog().current().toCompletableFuture().join();
             sync.run();
         }
         return new Clusters.Keys(
@@ -127,7 +127,7 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     }
 
     private void change(String what, Function<Picture, Change<Void>> decide) {
-        session.member().catalog().change(what, decide).toCompletableFuture().join();
+        session.catalog().change(what, decide).toCompletableFuture().join();
     }
 
     private static ClusterException invalid() {

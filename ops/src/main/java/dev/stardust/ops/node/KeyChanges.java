@@ -6,10 +6,11 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.ops.access.TokenService;
 import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CredentialsEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -22,27 +23,27 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Switches a cluster to host keys, and rotates its root token and its CA. Calls block. */
-record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
+record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync, Supplier<TlsStage> tlsStage) {
     /** How long clients that trust the previous CA keep working. */
     private static final Duration GRACE = Duration.ofDays(30);
 
     private static final RetryPolicy HOSTS = RetryPolicy.POLL.within(Duration.ofSeconds(10));
 
     Clusters.Secured requireHostKeys() throws IOException {
-        Member member = session.member();
-        Picture picture = member.catalog().current().toCompletableFuture().join();
-        TokenService.requireTls(member, picture, "host keys");
+        Catalog catalog = session.catalog();
+        Picture picture = catalog.current().toCompletableFuture().join();
+        TokenService.requireTls(tlsStage.get(), picture, "host keys");
         picture.requireLevel(HostEntry.TEAM_LEVEL);
-        HOSTS.await(() -> withoutKey(member.catalog().now()).stream().noneMatch(picture.living()::contains));
-        Picture switched = member.catalog()
-                .change("requiring host keys", KeyChanges::require)
+        HOSTS.await(() -> withoutKey(catalog.now()).stream().noneMatch(picture.living()::contains));
+        Picture switched = catalog.change("requiring host keys", KeyChanges::require)
                 .toCompletableFuture()
                 .join();
-        member.catalog().current().toCompletableFuture().join();
+        catalog.current().toCompletableFuture().join();
         sync.run();
         List<String> waiting = lagging(switched, standing -> standing.admitted() != null);
         return new Clusters.Secured(
@@ -85,8 +86,8 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
         if (!request.token() && !request.authority()) {
             throw new ClusterException(ErrorCode.USAGE, "the request needs 'token' or 'authority'");
         }
-        Member member = session.member();
-        member.catalog().current().toCompletableFuture().join();
+        Catalog catalog = session.catalog();
+        catalog.current().toCompletableFuture().join();
         sync.run();
         if (request.authority() && keys.admitted.list().isEmpty()) {
             throw new ClusterException(
@@ -103,14 +104,13 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
                 request.token() ? TokenFile.random() : own.token(),
                 authority == null ? own.authority() : authority.secretText(),
                 authority == null ? own.crossSigned() : keys.authority().crossSign(authority, now, GRACE));
-        member.catalog()
-                .change("rotating the credentials", picture -> store(picture, own.serial(), next))
+        catalog.change("rotating the credentials", picture -> store(picture, own.serial(), next))
                 .toCompletableFuture()
                 .join();
         keys.rotate(next);
         return new Clusters.Rotated(
                 keys.credentials() == null ? null : keys.authority().fingerprint(),
-                lagging(member.catalog().now(), standing -> standing.credentials() >= serial));
+                lagging(catalog.now(), standing -> standing.credentials() >= serial));
     }
 
     /** Whoever had the earlier credentials could create join tokens. */
@@ -136,7 +136,7 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync) {
         Map<String, String> open = peers.others(picture);
         HOSTS.await(() -> {
             Map<String, String> living = new TreeMap<>(open);
-            living.keySet().retainAll(session.member().catalog().now().living());
+            living.keySet().retainAll(session.catalog().now().living());
             peers.responding(living).stream()
                     .filter(peer -> hasChanged.test(peer.standing()))
                     .forEach(peer -> open.remove(peer.host()));

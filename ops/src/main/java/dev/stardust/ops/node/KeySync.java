@@ -5,10 +5,13 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CredentialsEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -21,6 +24,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Keeps a node's keys and the cluster state in step: its own host key, the admitted keys, the root token and the CA. */
@@ -30,7 +34,11 @@ final class KeySync implements AutoCloseable {
     /** A host that leaves still needs its connections for a moment. */
     private static final long LEAVE_NS = TimeUnit.SECONDS.toNanos(20);
 
-    private final ClusterSession session;
+    /** The cluster state as one member sees it. */
+    record Cluster(String hostId, RaftRegistry registry, Catalog catalog, Liveness liveness) {}
+
+    private final Supplier<Identity> identity;
+    private final Supplier<Optional<Cluster>> current;
     private final NodeKeys keys;
     private final Lane lane = Background.shared().lane("keys");
 
@@ -40,22 +48,23 @@ final class KeySync implements AutoCloseable {
     private RegistryState adopted;
     private CompletableFuture<?> writing = CompletableFuture.completedFuture(null);
 
-    KeySync(ClusterSession session, NodeKeys keys) {
-        this.session = session;
+    KeySync(Supplier<Identity> identity, NodeKeys keys, Supplier<Optional<Cluster>> current) {
+        this.identity = identity;
+        this.current = current;
         this.keys = keys;
         lane.every(POLL_MS, "updating this node's keys", () -> FileWork.done(this::run));
     }
 
     /** Adopts what the local cluster state has, and starts writing what it lacks. A failed write is repeated by a later call. */
     synchronized Void run() throws IOException {
-        long generation = session.identity().generation(); // Read first: a recovery stops the member before it changes.
-        Member member = session.currentMember().orElse(null);
-        RegistryState state = member == null ? null : member.registry().now();
+        long generation = identity.get().generation(); // Read first: a recovery stops the member before it changes.
+        Cluster cluster = current.get().orElse(null);
+        RegistryState state = cluster == null ? null : cluster.registry().now();
         if (state == null || (state.equals(adopted) && leftNs.isEmpty())) {
             return null;
         }
-        keys.admitted.update(generation, state, !member.isCutOff());
-        Optional<CredentialsEntry> carried = member.catalog().now().find(Kind.CREDENTIALS, CredentialsEntry.NAME);
+        keys.admitted.update(generation, state, !cluster.liveness().isCutOff());
+        Optional<CredentialsEntry> carried = cluster.catalog().now().find(Kind.CREDENTIALS, CredentialsEntry.NAME);
         if (carried.isPresent()) {
             keys.rotate(carried.get());
         }
@@ -66,16 +75,16 @@ final class KeySync implements AutoCloseable {
         }
         // The garbage collector of an older node refuses to run while it finds unknown keys.
         if (keys.credentials() != null
-                && (keys.admitted.list().isPresent() || member.catalog().now().allHaveLevel(HostEntry.TEAM_LEVEL))) {
-            ops.addAll(keyChanges(member, state));
+                && (keys.admitted.list().isPresent() || cluster.catalog().now().allHaveLevel(HostEntry.TEAM_LEVEL))) {
+            ops.addAll(keyChanges(cluster.hostId(), state));
         }
         adopted = ops.isEmpty() ? state : null;
-        if (!ops.isEmpty() && writing.isDone() && !member.isCutOff()) {
+        if (!ops.isEmpty() && writing.isDone() && !cluster.liveness().isCutOff()) {
             List<Compare> unchanged = Stream.of(
                             Kind.CREDENTIALS.key(CredentialsEntry.NAME), Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED))
                     .map(state::unchanged)
                     .toList();
-            writing = member.registry()
+            writing = cluster.registry()
                     .commit(new Txn(UUID.randomUUID().toString(), unchanged, ops))
                     .toCompletableFuture();
         }
@@ -83,8 +92,7 @@ final class KeySync implements AutoCloseable {
     }
 
     /** Binds this host's key, and only that, to its id. Deletes the keys of hosts that have left. */
-    private List<Op> keyChanges(Member member, RegistryState state) throws IOException {
-        String self = member.identity().hostId();
+    private List<Op> keyChanges(String self, RegistryState state) throws IOException {
         String own = keys.hostKey().fingerprint();
         Map<String, String> hosts = AdmittedKeys.keysIn(state);
         List<Op> ops = new ArrayList<>();

@@ -40,7 +40,7 @@ final class NodeDoor implements Door {
         } catch (IOException e) {
             throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
         }
-        access = new ClusterAccess(settings, session::currentMember, this::hostOf, audit);
+        access = new ClusterAccess(settings, session::catalogWithQuorum, this::hostOf, audit);
     }
 
     private Optional<Caller> hostOf(X509Certificate certificate) {

@@ -14,6 +14,7 @@ import dev.stardust.ops.backup.ScheduledBackups;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.metrics.GaugeWiring;
 import dev.stardust.ops.metrics.NodeMetrics;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
@@ -23,6 +24,7 @@ import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Self;
 import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.routes.MemberRoutes;
+import dev.stardust.ops.routes.ServiceWiring;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -81,12 +83,14 @@ final class NodeService implements AutoCloseable {
                         ClusterSetting.AUDIT_DAYS.in(member.catalog().now())))
                 .orElse(0));
         door = new NodeDoor(settings, keys, session, audit);
-        keySync = new KeySync(session, keys);
+        keySync = new KeySync(session::identity, keys, () -> session.currentMember()
+                .map(member -> new KeySync.Cluster(
+                        member.identity().hostId(), member.registry(), member.catalog(), member.liveness())));
         joinTokens = new JoinTokens(session, keys, keySync);
         addAccessRoutes(audit);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
-                .on(Checks.HOST, call -> jobs.run(() -> HostChecks.inNode(settings, session.currentMember())))
+                .on(Checks.HOST, call -> jobs.run(() -> HostChecks.inNode(settings, probed())))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
                 .on(
@@ -136,13 +140,15 @@ final class NodeService implements AutoCloseable {
                         }));
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, session::currentMember);
-        backups = new ScheduledBackups(session::currentMember);
+        backups = new ScheduledBackups(() -> session.currentMember().map(ServiceWiring::backupRunner));
     }
 
     private void addAccessRoutes(AuditLog audit) {
         TokenService tokens =
-                new TokenService(this::member, () -> keys.authority().fingerprint());
-        KeyChanges changes = new KeyChanges(session, keys, keySync);
+                new TokenService(() -> member().catalog(), () -> member().tlsStage(), () -> keys.authority()
+                        .fingerprint());
+        KeyChanges changes =
+                new KeyChanges(session, keys, keySync, () -> session.member().tlsStage());
         routes.on(Clusters.TOKEN, call -> jobs.run(() -> joinTokens.create(call.body())))
                 .on(Clusters.ENROL, call -> jobs.run(() -> joinTokens.enrol(call.body())))
                 .on(Clusters.REQUIRE_HOST_KEYS, call -> jobs.run(changes::requireHostKeys))
@@ -164,7 +170,7 @@ final class NodeService implements AutoCloseable {
                 settings.name(),
                 settings.data(),
                 session::identity,
-                () -> resuming ? Optional.empty() : session.currentMember());
+                new GaugeWiring(() -> resuming ? Optional.empty() : session.currentMember()));
     }
 
     Door door() {
@@ -195,6 +201,15 @@ final class NodeService implements AutoCloseable {
         } catch (CompletionException e) {
             throw e.getCause() instanceof ClusterException known ? known : e;
         }
+    }
+
+    private Optional<HostChecks.Probed> probed() {
+        return session.currentMember()
+                .map(member -> new HostChecks.Probed(
+                        member.hypervisors(),
+                        member.containerProblem(),
+                        member.selfTest(),
+                        member.checks().progress().lostObjects()));
     }
 
     private Self self() {
@@ -310,6 +325,11 @@ final class NodeService implements AutoCloseable {
         if (session.identity().cluster().isEmpty()) {
             session.member(); // Throws the error for a node that is in no cluster.
         }
+    }
+
+    /** Returns the generation of the cluster state. Fails like {@link #member}. */
+    long generation() {
+        return member().identity().generation();
     }
 
     Member member() {

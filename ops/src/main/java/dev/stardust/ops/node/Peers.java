@@ -68,7 +68,7 @@ record Peers(ClusterSession seat, NodeKeys keys) {
                         && self.cluster().equals(peer.standing().cluster()))
                 .toList();
         // A node that was down may not know the keys of the hosts that it must follow.
-        if (seat.currentMember().filter(member -> !member.isCutOff()).isEmpty()) {
+        if (seat.catalogWithQuorum().isEmpty()) {
             found.forEach(peer -> FileWork.done(() -> {
                 keys.admitted.update(peer.standing().admitted());
                 return null;

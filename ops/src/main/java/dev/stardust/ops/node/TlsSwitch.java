@@ -61,7 +61,7 @@ final class TlsSwitch {
     /** Switches all reachable hosts. The others need another run. A concurrent call waits for this one. */
     synchronized Clusters.Secured run(Consumer<Clusters.Secured> progress) throws IOException, InterruptedException {
         picture = keys.credentials() == null || session.state().revision() == 0
-                ? session.member().catalog().current().toCompletableFuture().join()
+                ? session.catalog().current().toCompletableFuture().join()
                 : Picture.of(session.state());
         picture.requireUpgraded();
         if (keys.credentials() == null) {
@@ -127,8 +127,7 @@ final class TlsSwitch {
     }
 
     private void claim() {
-        session.member()
-                .catalog()
+        session.catalog()
                 .change("securing the cluster", now -> {
                     requireNotBegun(now);
                     return new Change<>(

@@ -1,11 +1,12 @@
 package dev.stardust.ops.overview;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.member.LoadHistory;
-import dev.stardust.ops.member.LoadRecorder;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.load.LoadHistory;
+import dev.stardust.ops.load.LoadRecorder;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
@@ -20,18 +21,18 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Collects the load over time from the hosts that have recorded it. */
-public record HistoryService(Supplier<Member> node) {
+public record HistoryService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     /** Asks all hosts, because the VM may have run on any of them. */
     public CompletionStage<Dashboard.History> ofVm(String vm, long seconds) {
-        Picture picture = node.get().catalog().now();
+        Picture picture = catalog.get().now();
         picture.placed(vm);
         return collect(picture, picture.hosts().keySet(), LoadHistory.nameOf(vm, picture.idOf(vm)), seconds);
     }
 
     public CompletionStage<Dashboard.History> ofHost(String host, long seconds) {
-        Picture picture = node.get().catalog().now();
+        Picture picture = catalog.get().now();
         return collect(picture, Set.of(picture.hostNamed(host)), LoadHistory.HOST, seconds);
     }
 
@@ -77,8 +78,7 @@ public record HistoryService(Supplier<Member> node) {
         if (!picture.living().contains(host) || picture.hosts().get(host).level() < HostEntry.DASHBOARD_LEVEL) {
             return CompletableFuture.completedFuture(null);
         }
-        return node.get()
-                .hosts()
+        return actors.get()
                 .<LoadRecorder.Query, LoadRecorder.Points>ask(
                         host,
                         LoadRecorder.NAME,

@@ -3,13 +3,15 @@ package dev.stardust.ops.overview;
 import dev.stardust.cluster.ring.Zones;
 import dev.stardust.ops.cluster.ClusterStatus;
 import dev.stardust.ops.cluster.HostList;
-import dev.stardust.ops.member.LoadHistory;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.Liveness;
+import dev.stardust.ops.load.LoadHistory;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.MoveViews;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Picture;
 import java.util.Collection;
@@ -36,15 +38,25 @@ public final class OverviewService {
     /** Enough to tell a VM from an earlier one of its name. */
     private static final int SHORT_ID_LENGTH = 8;
 
-    private final Supplier<Member> node;
+    private final Supplier<Identity> identity;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<Liveness> liveness;
     private final VmService vms;
     private final MoveViews moves;
     private final HistoryService history;
     private volatile Map<String, Integer> loads = Map.of();
     private long loadsDueNs = System.nanoTime();
 
-    public OverviewService(Supplier<Member> node, VmService vms, MoveViews moves, HistoryService history) {
-        this.node = node;
+    public OverviewService(
+            Supplier<Identity> identity,
+            Supplier<Catalog> catalog,
+            Supplier<Liveness> liveness,
+            VmService vms,
+            MoveViews moves,
+            HistoryService history) {
+        this.identity = identity;
+        this.catalog = catalog;
+        this.liveness = liveness;
         this.vms = vms;
         this.moves = moves;
         this.history = history;
@@ -56,9 +68,11 @@ public final class OverviewService {
      * @param only the VMs to describe, which need not exist; empty for all
      */
     public CompletionStage<Dashboard.Overview> overview(List<String> only) {
-        Member member = node.get();
-        boolean cutOff = member.lacksMajority();
-        return ClusterStatus.shown(member, cutOff).thenCompose(picture -> {
+        Identity identity = this.identity.get();
+        Catalog catalog = this.catalog.get();
+        Liveness liveness = this.liveness.get();
+        boolean cutOff = liveness.lacksMajority();
+        return ClusterStatus.shown(catalog, cutOff).thenCompose(picture -> {
             Collection<String> names = only.isEmpty()
                     ? picture.vms().keySet()
                     : only.stream()
@@ -70,10 +84,10 @@ public final class OverviewService {
                     .thenCombine(
                             moves.running(picture),
                             (listed, moving) -> new Dashboard.Overview(
-                                    picture.hostName(member.identity().hostId()),
+                                    picture.hostName(identity.hostId()),
                                     !cutOff,
                                     HostView.of(picture).stream()
-                                            .map(host -> host(member, picture, host, cutOff))
+                                            .map(host -> host(liveness, picture, host, cutOff))
                                             .toList(),
                                     Stream.of(listed)
                                             .map(vm -> vm(vm, picture.idOf(vm.name())))
@@ -98,12 +112,12 @@ public final class OverviewService {
                 .completeOnTimeout(null, LOAD_WAIT_MS, TimeUnit.MILLISECONDS);
     }
 
-    private Dashboard.Host host(Member member, Picture picture, HostView view, boolean cutOff) {
+    private Dashboard.Host host(Liveness liveness, Picture picture, HostView view, boolean cutOff) {
         return new Dashboard.Host(
                 view.name(),
                 view.state().label(),
                 view.labels().get(Zones.LABEL),
-                HostList.reason(member, picture, view, cutOff),
+                HostList.reason(liveness, picture, view, cutOff),
                 view.drained(),
                 picture.hosts().get(view.id()).cpus(),
                 view.state() == HostState.ALIVE ? loads.get(view.name()) : null,

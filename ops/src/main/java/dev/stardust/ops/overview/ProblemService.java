@@ -7,7 +7,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Nodes;
@@ -17,6 +17,7 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.status.ClusterChecks;
 import dev.stardust.ops.status.StatusChecks;
+import dev.stardust.vm.catalog.Catalog;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -45,7 +46,8 @@ public final class ProblemService {
     /** The callers with equal rights, who see the same problems. */
     private record Audience(Role role, String prefix) {}
 
-    private final Supplier<Member> node;
+    private final Supplier<Catalog> catalog;
+    private final Supplier<Liveness> liveness;
     private final Requests requests;
     private final RecentStatus status = new RecentStatus();
 
@@ -55,8 +57,9 @@ public final class ProblemService {
     /** The checks that have not started yet. All who ask meanwhile share one, so many pages cost little more than one. */
     private final Map<Audience, CompletableFuture<Finding[]>> waiting = new HashMap<>();
 
-    public ProblemService(Supplier<Member> node, Requests requests) {
-        this.node = node;
+    public ProblemService(Supplier<Catalog> catalog, Supplier<Liveness> liveness, Requests requests) {
+        this.catalog = catalog;
+        this.liveness = liveness;
         this.requests = requests;
     }
 
@@ -104,11 +107,11 @@ public final class ProblemService {
     }
 
     private List<Finding> find(StatusChecks.Api api, Caller caller) {
-        Member member = node.get();
-        if (member.lacksMajority()) {
+        Catalog catalog = this.catalog.get();
+        if (liveness.get().lacksMajority()) {
             return List.of(ClusterChecks.noMajority());
         }
-        Nodes.Cluster cluster = status.get(member.catalog().now().living(), () -> api.get(Nodes.CLUSTER));
+        Nodes.Cluster cluster = status.get(catalog.now().living(), () -> api.get(Nodes.CLUSTER));
         if (cluster.leader().equals(Nodes.NO_LEADER)) {
             return List.of(ClusterChecks.noMajority());
         }

@@ -6,9 +6,9 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.event.RequestDescriptions;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Tiers;
+import dev.stardust.vm.catalog.Catalog;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -27,7 +27,11 @@ final class RequestAudit {
 
     /** Records the request, then runs it. Bodies and query strings are not recorded, because they may hold secrets. */
     static <Q, A> CompletionStage<A> run(
-            Member member, Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+            Catalog catalog,
+            EventLog events,
+            Operation<Q, A> operation,
+            Call<Q> call,
+            Supplier<CompletionStage<A>> work) {
         Matcher first = PATH_PARAMETER.matcher(operation.path());
         String name = first.find() && !call.all(first.group(1)).isEmpty()
                 ? call.word(first.group(1))
@@ -39,8 +43,7 @@ final class RequestAudit {
         String action = RequestDescriptions.of(operation, name);
         String by = caller(call);
         boolean aboutVm = !name.isEmpty() && RequestDescriptions.isAboutVm(operation);
-        String vmId = aboutVm ? member.catalog().now().idOf(name) : null;
-        EventLog events = member.keepers().events();
+        String vmId = aboutVm ? catalog.now().idOf(name) : null;
         events.addRequest(name, action, by, vmId, aboutVm);
         return work.get().whenComplete((done, failure) -> {
             if (failure != null) {

@@ -1,12 +1,15 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.resource.Operation;
-import java.util.Optional;
+import dev.stardust.vm.catalog.Catalog;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -14,45 +17,35 @@ import java.util.function.Supplier;
 
 /**
  * Applies the guards that each API {@link Operation} declares, in this order: the quorum check, the garbage collection
- * hold, and the audit event. A node that is not a cluster member applies none.
+ * hold, and the audit event.
  */
-final class RequestFilter implements Routes.Around {
+record RequestFilter(
+        Catalog catalog, RaftRegistry registry, Liveness liveness, EventLog eventLog, FileExecutor io, GcHolds holds)
+        implements Routes.Around {
     private static final long QUORUM_TIMEOUT_MS = 2_000;
-
-    private final Supplier<Optional<Member>> node;
-    private final GcHolds holds = new GcHolds();
-
-    RequestFilter(Supplier<Optional<Member>> node) {
-        this.node = node;
-    }
 
     @Override
     public <Q, A> CompletionStage<A> around(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
-        Member member = node.get().orElse(null);
-        if (member == null) {
-            return work.get();
-        }
         Supplier<CompletionStage<A>> audited =
-                operation.audited() ? () -> RequestAudit.run(member, operation, call, work) : work;
-        Supplier<CompletionStage<A>> held = () -> holds.run(member.catalog(), operation.gcHold(), audited);
-        return operation.needsQuorum() ? withQuorum(member, held) : held.get();
+                operation.audited() ? () -> RequestAudit.run(catalog, eventLog, operation, call, work) : work;
+        Supplier<CompletionStage<A>> held = () -> holds.run(catalog, operation.gcHold(), audited);
+        return operation.needsQuorum() ? withQuorum(held) : held.get();
     }
 
-    private static <A> CompletionStage<A> withQuorum(Member member, Supplier<CompletionStage<A>> work) {
-        if (!member.isCutOff()) {
+    private <A> CompletionStage<A> withQuorum(Supplier<CompletionStage<A>> work) {
+        if (!liveness.isCutOff()) {
             // Stay on this thread, so that a job that fails at once also fails the request that starts it.
-            return member.registry().reachesMajority() ? work.get() : CompletableFuture.failedFuture(noQuorum());
+            return registry.reachesMajority() ? work.get() : CompletableFuture.failedFuture(noQuorum());
         }
-        return member.catalog()
-                .current()
+        return catalog.current()
                 .toCompletableFuture()
                 .copy()
                 .orTimeout(QUORUM_TIMEOUT_MS, TimeUnit.MILLISECONDS)
                 .exceptionally(failure -> {
                     throw noQuorum();
                 })
-                .thenComposeAsync(state -> work.get(), member.blocking());
+                .thenComposeAsync(state -> work.get(), io);
     }
 
     private static ClusterException noQuorum() {

@@ -6,10 +6,10 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.DeploymentService;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Secrets.Stored;
 import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
@@ -32,13 +32,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Gives the new value of a secret to the VMs that use it, one deployment at a time. */
-public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentService deployments) {
+public record SecretRolls(Supplier<Catalog> catalog, VmService vms, DeploymentService deployments) {
     private static final Set<String> RUNNING =
             Set.of("starting", "running", "outgoing", "incoming", "paused", "sleeping");
 
     /** Fails if a VM that runs keeps the old value. */
     CompletionStage<Stored> roll(Stored secret, Job job) {
-        return vms.list().thenCompose(all -> new Roll(node.get().catalog().now(), secret, job).run(all));
+        return vms.list().thenCompose(all -> new Roll(catalog.get().now(), secret, job).run(all));
     }
 
     private final class Roll {
@@ -90,7 +90,7 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
         }
 
         private CompletionStage<Void> roll(String deployment, List<Vm> users) {
-            Picture now = node.get().catalog().now();
+            Picture now = catalog.get().now();
             Map.Entry<Integer, Revision> last =
                     deployment.isEmpty() ? null : Revision.all(now, deployment).lastEntry();
             Optional<RolloutEntry> rollout = now.find(Kind.ROLLOUTS, deployment);
@@ -136,8 +136,7 @@ public record SecretRolls(Supplier<Member> node, VmService vms, DeploymentServic
 
         /** A host boots the entry of the cluster state if that differs from its own record. */
         private CompletionStage<Void> rewrite(String name) {
-            return node.get()
-                    .catalog()
+            return catalog.get()
                     .change(
                             "updating VM " + name,
                             now -> new Change<>(

@@ -4,15 +4,17 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Secrets.Secret;
 import dev.stardust.ops.resource.Secrets.Stored;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -34,11 +36,17 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Stores, lists and removes the cluster's secrets. */
-public record SecretService(Supplier<Member> node, UploadStore uploads, SecretRolls rolls) {
+public record SecretService(
+        Supplier<Catalog> catalog,
+        Supplier<RaftRegistry> registry,
+        Supplier<SecretStore> secrets,
+        Supplier<FileExecutor> io,
+        UploadStore uploads,
+        SecretRolls rolls) {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     public CompletionStage<Secret[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> {
+        return catalog.get().shown().thenApply(picture -> {
             Map<String, List<String>> users = users(picture);
             return picture.all(Kind.SECRETS).entrySet().stream()
                     .flatMap(secret ->
@@ -77,7 +85,7 @@ public record SecretService(Supplier<Member> node, UploadStore uploads, SecretRo
     }
 
     private List<String> keyWarning() {
-        return KeyEntries.isExported(node.get().registry().now())
+        return KeyEntries.isExported(registry.get().now())
                 ? List.of()
                 : List.of(
                         "warning: the cluster key has not been exported, so no other cluster could read the secrets in a backup. Run 'stardust cluster export-key FILE'");
@@ -89,19 +97,20 @@ public record SecretService(Supplier<Member> node, UploadStore uploads, SecretRo
                     ErrorCode.USAGE,
                     "the name of a secret must be " + SecretUse.NAME_RULE + ", and cannot start with '.' or '-'");
         }
-        Member member = node.get();
-        return member.catalog()
-                .current()
-                .thenCompose(picture -> member.withFiles(() -> {
+        Catalog catalog = this.catalog.get();
+        SecretStore secrets = this.secrets.get();
+        FileExecutor io = this.io.get();
+        return catalog.current()
+                .thenCompose(picture -> io.submit(() -> {
                     picture.requireLevel(HostEntry.APPLICATION_LEVEL);
                     byte[] value = content(request);
                     for (String key : picture.namesUnder(Kind.SECRET_VERSIONS, name + "@")) {
                         SecretVersion stored = picture.all(Kind.SECRET_VERSIONS).get(key);
-                        if (member.secrets().holds(key, stored, value, request.directory())) {
+                        if (secrets.holds(key, stored, value, request.directory())) {
                             return new Version(
                                     name,
                                     key.substring(name.length() + 1),
-                                    store ? member.secrets().repaired(key, stored, value) : stored);
+                                    store ? secrets.repaired(key, stored, value) : stored);
                         }
                     }
                     if (!store) {
@@ -110,11 +119,10 @@ public record SecretService(Supplier<Member> node, UploadStore uploads, SecretRo
                     byte[] random = new byte[SecretUse.VERSION_DIGITS / 2];
                     RANDOM.nextBytes(random);
                     String id = HexFormat.of().formatHex(random);
-                    return new Version(name, id, member.secrets().encrypt(name + "@" + id, value, request.directory()));
+                    return new Version(name, id, secrets.encrypt(name + "@" + id, value, request.directory()));
                 }))
                 .thenCompose(version -> store
-                        ? member.catalog()
-                                .change("storing secret " + name, picture -> version.written(picture, current))
+                        ? catalog.change("storing secret " + name, picture -> version.written(picture, current))
                         : CompletableFuture.completedStage(version.id()));
     }
 
@@ -166,7 +174,7 @@ public record SecretService(Supplier<Member> node, UploadStore uploads, SecretRo
 
     /** The versions that snapshots or revisions refer to stay until those are gone. */
     public CompletionStage<Named> remove(String name) {
-        return node.get().catalog().change("removing secret " + name, picture -> {
+        return catalog.get().change("removing secret " + name, picture -> {
             picture.require(Kind.SECRETS, "secret", name);
             List<String> users = users(picture).getOrDefault(name, List.of());
             if (!users.isEmpty()) {

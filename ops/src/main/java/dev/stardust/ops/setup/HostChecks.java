@@ -9,7 +9,6 @@ import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.member.HostProbes;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.NodeNetwork;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Checks;
@@ -50,27 +49,34 @@ public final class HostChecks {
         this.programs = programs;
     }
 
+    /** The results of a member's own probes and of its last check of the chunks. */
+    public record Probed(
+            Hypervisors hypervisors,
+            Optional<String> containerProblem,
+            Optional<SelfTestResult> selfTest,
+            int lostObjects) {}
+
     /** Checks the host from its node, which has probed the host only once it is a member. */
-    public static Checks.HostReport inNode(Settings settings, Optional<Member> member) throws IOException {
+    public static Checks.HostReport inNode(Settings settings, Optional<Probed> probed) throws IOException {
         List<Finding> findings = new ArrayList<>();
         if (HostSystem.IS_LINUX) {
             findings.addAll(new HostChecks(settings, HostChecks::output)
                     .all(
-                            member.isPresent() ? member.get().hypervisors() : probe(settings),
-                            member.flatMap(Member::containerProblem)));
+                            probed.isPresent() ? probed.get().hypervisors() : probe(settings),
+                            probed.flatMap(Probed::containerProblem)));
         }
         Map<String, String> facts = SystemFacts.collect();
-        member.flatMap(Member::selfTest).ifPresent(test -> {
+        probed.flatMap(Probed::selfTest).ifPresent(test -> {
             findings.add(
                     1,
                     new HostChecks(settings, HostChecks::output)
-                            .selfTest(test, member.orElseThrow().hypervisors().qemu()));
+                            .selfTest(test, probed.orElseThrow().hypervisors().qemu()));
             if (!test.log().isEmpty()) {
                 facts.put("self-test output", test.log());
             }
         });
         findings.add(Finding.ok("ports", "the node listens on " + new NodeConfig(settings).address()));
-        int lost = member.map(node -> node.checks().progress().lostObjects()).orElse(0);
+        int lost = probed.map(Probed::lostObjects).orElse(0);
         if (lost > 0) {
             findings.add(Finding.error(
                     "data",

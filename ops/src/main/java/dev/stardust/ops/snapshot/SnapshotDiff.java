@@ -8,6 +8,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
@@ -17,12 +18,12 @@ import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.JobTracker.Limit;
 import dev.stardust.ops.input.TempDirectory;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Snapshots.Diff;
 import dev.stardust.ops.resource.Snapshots.FileDiff;
 import dev.stardust.ops.resource.Snapshots.PartDiff;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.image.DiskContents;
@@ -42,13 +43,18 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Compares a snapshot with another snapshot or with its VM's current disks. */
-public record SnapshotDiff(Settings settings, Supplier<Member> node, JobTracker jobs) {
+public record SnapshotDiff(
+        Settings settings,
+        Supplier<Catalog> catalog,
+        Supplier<SnapshotDesk> snapshots,
+        Supplier<ChunkNode> chunkNode,
+        JobTracker jobs) {
     private static final int MAX_FILES = 10_000;
     private static final String MEMORY = "memory";
 
     public CompletionStage<Diff> diff(String snapshot, String other) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        SnapshotDesk snapshots = this.snapshots.get();
+        return catalog.get().current().thenCompose(picture -> {
             SnapshotEntry before = SnapshotDesk.find(picture, snapshot);
             String vm = before.spec().name();
             if (other == null && picture.vms().containsKey(vm) && !before.hasOwner(picture)) {
@@ -60,7 +66,7 @@ public record SnapshotDiff(Settings settings, Supplier<Member> node, JobTracker 
             }
             CompletionStage<Map<String, String>> later = other != null
                     ? CompletableFuture.completedStage(savedManifests(SnapshotDesk.find(picture, other)))
-                    : member.snapshots()
+                    : snapshots
                             .keep(picture, vm, new Keeping(before.spec().linux() != null, true, 0))
                             .thenApply(now -> manifests(now.spec()));
             return later.thenCompose(
@@ -85,7 +91,7 @@ public record SnapshotDiff(Settings settings, Supplier<Member> node, JobTracker 
     }
 
     private Diff compare(Map<String, String> before, Map<String, String> after) throws IOException {
-        ChunkTier ring = node.get().chunks().tier();
+        ChunkTier ring = chunkNode.get().tier();
         List<PartDiff> parts = new ArrayList<>();
         for (String name : keysOfBoth(before, after)) {
             if (before.containsKey(name) && after.containsKey(name)) {

@@ -1,6 +1,5 @@
 package dev.stardust.ops.snapshot;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Snapshots;
@@ -11,6 +10,7 @@ import dev.stardust.ops.vm.VmService;
 import dev.stardust.ops.vm.VmViews;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -28,20 +28,20 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Takes, lists, inspects, protects and removes VM snapshots. */
-public record SnapshotService(Supplier<Member> node, VmService vms) {
+public record SnapshotService(Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VmService vms) {
     public CompletionStage<Named> protect(String name, boolean protect) {
-        return node.get().snapshots().protect(name, protect).thenApply(Named::new);
+        return snapshots.get().protect(name, protect).thenApply(Named::new);
     }
 
     public CompletionStage<Snapshot[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.SNAPSHOTS).entrySet().stream()
+        return catalog.get().shown().thenApply(picture -> picture.all(Kind.SNAPSHOTS).entrySet().stream()
                 .map(each -> describe(picture, each.getKey(), each.getValue()))
                 .sorted(Comparator.comparing(Snapshot::made).thenComparing(Snapshot::name))
                 .toArray(Snapshot[]::new));
     }
 
     public CompletionStage<Inspected> inspect(String name) {
-        return node.get().catalog().shown().thenApply(picture -> {
+        return catalog.get().shown().thenApply(picture -> {
             SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
             return new Inspected(
                     describe(picture, name, snapshot),
@@ -104,7 +104,7 @@ public record SnapshotService(Supplier<Member> node, VmService vms) {
     }
 
     public CompletionStage<Named> remove(String name, boolean force) {
-        return node.get().snapshots().remove(name, force).thenApply(Named::new);
+        return snapshots.get().remove(name, force).thenApply(Named::new);
     }
 
     /** Takes the snapshot of a validated request. */
@@ -115,12 +115,10 @@ public record SnapshotService(Supplier<Member> node, VmService vms) {
         return part.thenApply(alone ->
                         new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false, alone))
                 .thenCompose(label -> request.withMemory() == null
-                        ? node.get().snapshots().create(vm, how, label)
-                        : node.get().snapshots().createWithMemory(vm, how.level(), label, request.withMemory()))
-                .thenCompose(made -> node.get()
-                        .catalog()
-                        .shown()
-                        .thenApply(picture -> describe(picture, made.getKey(), made.getValue())));
+                        ? snapshots.get().create(vm, how, label)
+                        : snapshots.get().createWithMemory(vm, how.level(), label, request.withMemory()))
+                .thenCompose(made ->
+                        catalog.get().shown().thenApply(picture -> describe(picture, made.getKey(), made.getValue())));
     }
 
     /** Returns whether a snapshot of this type omits the disks. */

@@ -6,11 +6,12 @@ import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.CopyNetworks;
 import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -27,13 +28,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Starts new VMs as clones of a snapshot, or of the current state of another VM. */
-public record VmCloner(Supplier<Member> node, VmStarter starter) {
+public record VmCloner(Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VmStarter starter) {
 
     public CompletionStage<Plan> startClones(Snapshots.Clone request, Job job) {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
+        SnapshotDesk snapshots = this.snapshots.get();
         request.names().forEach(name -> Names.require("a VM", name));
         Names.requireCloneNames(request.names());
-        return member.catalog().current().thenCompose(picture -> {
+        return catalog.current().thenCompose(picture -> {
             String host = request.host() == null ? "" : picture.hostName(picture.hostNamed(request.host()));
             // The state that admitted the request may have lacked a new snapshot.
             SpecRights.requireCloneSource(job.caller(), picture, request.of());
@@ -44,7 +46,7 @@ public record VmCloner(Supplier<Member> node, VmStarter starter) {
             Map<String, List<ResolvedSpec.Nic>> networks = networks(picture, request, snapshot);
             CompletionStage<SnapshotEntry> from = snapshot != null
                     ? CompletableFuture.completedStage(snapshot)
-                    : member.snapshots()
+                    : snapshots
                             .keep(picture, request.of(), options(picture, request.of()))
                             .thenApply(saved -> SnapshotEntry.builder()
                                     .spec(saved.spec())

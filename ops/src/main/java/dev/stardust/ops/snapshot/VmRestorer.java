@@ -4,7 +4,6 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.deployment.VmStarter;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Snapshots.Restore;
@@ -13,6 +12,7 @@ import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -33,11 +33,11 @@ import java.util.function.UnaryOperator;
  * Restores a VM to one of its snapshots, or resets it to its initial state. The VM's current state is saved as a snapshot
  * first, unless the request discards it.
  */
-public record VmRestorer(Supplier<Member> node, VmStarter starter, VmService vms) {
+public record VmRestorer(
+        Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VmStarter starter, VmService vms) {
 
     public CompletionStage<Restored> restore(String vm, Restore request, Job job) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             String source = withMemory(picture, request.snapshot());
             SnapshotEntry snapshot = SnapshotDesk.find(picture, source);
             picture.placed(vm);
@@ -121,8 +121,8 @@ public record VmRestorer(Supplier<Member> node, VmStarter starter, VmService vms
                     Optional.of(
                             "the snapshot has device state but no memory, so it cannot be resumed. Take device snapshots with --with-memory"));
         }
-        return node.get()
-                .snapshots()
+        return snapshots
+                .get()
                 .keep(picture, snapshot.spec().name(), new Keeping(false, true, 0))
                 .thenApply(now -> snapshot.unfitFor(now.spec()));
     }
@@ -146,7 +146,7 @@ public record VmRestorer(Supplier<Member> node, VmStarter starter, VmService vms
      */
     private CompletionStage<String> saveCurrentState(
             String vm, String where, boolean forget, UnaryOperator<VmEntry> change) {
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             picture.requireAlive(vm);
             requireSnapshotSupport(picture);
             if (picture.vms().get(vm).passing() != null) {
@@ -165,12 +165,12 @@ public record VmRestorer(Supplier<Member> node, VmStarter starter, VmService vms
                     new SnapshotDesk.Label(null, "before it went back to " + where, false, false, null, true);
             return forget
                     ? CompletableFuture.completedStage(null)
-                    : node.get().snapshots().create(vm, Keeping.WHOLE, label).thenApply(Map.Entry::getKey);
+                    : snapshots.get().create(vm, Keeping.WHOLE, label).thenApply(Map.Entry::getKey);
         });
     }
 
     private CompletionStage<Plan> recreate(String vm, UnaryOperator<VmEntry> then, Job job) {
-        return node.get().catalog().current().thenCompose(now -> {
+        return catalog.get().current().thenCompose(now -> {
             now.placed(vm);
             return starter.start(now, List.of(then.apply(now.vms().get(vm))), DeployOptions.back(vm), job);
         });

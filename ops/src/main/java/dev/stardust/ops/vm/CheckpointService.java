@@ -7,6 +7,7 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.MemoryRequest.Verb;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -16,11 +17,12 @@ import java.time.Instant;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** Creates, lists, removes and rolls back to the checkpoints of a VM's persistent memory. */
-public record CheckpointService(MemoryService memory, VmService vms) {
+public record CheckpointService(Supplier<Catalog> catalog, MemoryService memory, VmService vms) {
     public CompletionStage<Memories.Checkpoint[]> checkpoints(String vm) {
-        return memory.catalog().shown().thenApply(picture -> MemoryCheckpoints.of(
+        return catalog.get().shown().thenApply(picture -> MemoryCheckpoints.of(
                         picture, MemoryService.requirePersistent(picture, vm))
                 .oldestFirst()
                 .toArray(Memories.Checkpoint[]::new));
@@ -28,14 +30,14 @@ public record CheckpointService(MemoryService memory, VmService vms) {
 
     /** The operation's GC hold protects the stored chunks until the entry refers to them. */
     public CompletionStage<Memories.Checkpoint> checkpoint(String vm, String requested) {
-        return memory.catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             ResolvedSpec spec = MemoryService.requirePersistent(picture, vm);
             MemoryCheckpoints existing = MemoryCheckpoints.of(picture, spec);
             String name = requested == null ? existing.nextName() : requested;
             existing.requireAddable(name);
             String created = Instant.now().toString();
             return memory.askHost(spec, Verb.STORE)
-                    .thenCompose(response -> MemoryEntry.update(memory.catalog(), spec, entry -> {
+                    .thenCompose(response -> MemoryEntry.update(catalog.get(), spec, entry -> {
                         new MemoryCheckpoints(vm, entry.checkpoints()).requireAddable(name);
                         return entry.withCheckpoint(name, new MemoryEntry.Checkpoint(response.stored(), created, null));
                     }))
@@ -44,16 +46,16 @@ public record CheckpointService(MemoryService memory, VmService vms) {
     }
 
     public CompletionStage<Named> removeCheckpoint(String vm, String name) {
-        return memory.catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             ResolvedSpec spec = MemoryService.requirePersistent(picture, vm);
             MemoryCheckpoints.of(picture, spec).require(name);
-            return MemoryEntry.update(memory.catalog(), spec, entry -> entry.withCheckpoint(name, null))
+            return MemoryEntry.update(catalog.get(), spec, entry -> entry.withCheckpoint(name, null))
                     .thenApply(entry -> new Named(name));
         });
     }
 
     public CompletionStage<Memories.RolledBack> rollBack(String vm, Memories.Rollback request) {
-        return memory.catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             ResolvedSpec spec = MemoryService.requirePersistent(picture, vm);
             requireRebootable(picture, vm);
             String name = request.checkpoint() == null
@@ -94,7 +96,7 @@ public record CheckpointService(MemoryService memory, VmService vms) {
     }
 
     private CompletionStage<MemoryEntry> setNext(ResolvedSpec vm, String checkpoint, boolean acceptOlder) {
-        return MemoryEntry.update(memory.catalog(), vm, entry -> {
+        return MemoryEntry.update(catalog.get(), vm, entry -> {
             StoredSave save = new MemoryCheckpoints(vm.name(), entry.checkpoints()).require(checkpoint);
             return entry.withNext(acceptOlder ? new StoredSave(save.manifest(), save.key(), 0, save.approved()) : save);
         });

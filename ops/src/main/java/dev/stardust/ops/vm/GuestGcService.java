@@ -1,8 +1,9 @@
 package dev.stardust.ops.vm;
 
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
@@ -14,21 +15,21 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Collects garbage in guests, and reports the statistics of past collections. */
-public record GuestGcService(Supplier<Member> node) {
+public record GuestGcService(Supplier<Catalog> catalog, Supplier<VmClient> vmClient) {
     /** The time for the host to measure and record a collection that has used its whole timeout. */
     private static final Duration RESPONSE_MARGIN = Duration.ofSeconds(10);
 
     /** A null {@code trigger} only prepares the guest. A null {@code requestedS} selects the timeout of the VM. */
     public CompletionStage<GcRequest.Response> askHost(String vm, String trigger, Integer requestedS) {
-        Member member = node.get();
-        return member.catalog()
+        VmClient vmClient = this.vmClient.get();
+        return catalog.get()
                 .shown()
                 .thenCompose(picture -> {
                     requireCollectable(picture, vm);
                     int timeoutS = Objects.requireNonNullElse(
                             requestedS, policy(picture, vm).timeoutS());
                     picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
-                    return member.<GcRequest.Response>askHostOf(
+                    return vmClient.<GcRequest.Response>ask(
                             vm,
                             RESPONSE_MARGIN.plusSeconds(timeoutS),
                             "collecting garbage in VM " + vm,
@@ -55,7 +56,7 @@ public record GuestGcService(Supplier<Member> node) {
     }
 
     public CompletionStage<GuestGc.Statistics> statistics(String vm) {
-        return node.get().catalog().shown().thenApply(picture -> statistics(picture, vm));
+        return catalog.get().shown().thenApply(picture -> statistics(picture, vm));
     }
 
     private static GuestGc.Statistics statistics(Picture picture, String vm) {

@@ -1,15 +1,18 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.FileExecutor;
+import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.image.KernelService;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.KernelEntry;
@@ -30,17 +33,23 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Restarts a VM with another kernel. The VM keeps its disks and its persistent memory. */
-public record KernelChange(Supplier<Member> node) {
+public record KernelChange(
+        Supplier<Catalog> catalog,
+        Supplier<VmClient> vmClient,
+        Supplier<ChunkNode> chunkNode,
+        Supplier<FileExecutor> io) {
     private static final Duration RESTART_TIMEOUT = Duration.ofMinutes(3);
 
     public CompletionStage<Named> run(String vm, String kernel) {
-        Member member = node.get();
-        return member.catalog()
-                .current()
-                .thenCompose(picture -> member.withFiles(() -> requireMountable(member, picture, vm, kernel)))
+        Catalog catalog = this.catalog.get();
+        VmClient vmClient = this.vmClient.get();
+        ChunkNode chunkNode = this.chunkNode.get();
+        FileExecutor io = this.io.get();
+        return catalog.current()
+                .thenCompose(picture -> io.submit(() -> requireMountable(chunkNode, picture, vm, kernel)))
                 .thenCompose(checked ->
-                        member.catalog().change("setting the kernel of VM " + vm, picture -> plan(picture, vm, kernel)))
-                .thenCompose(spec -> member.<VmReply>askHostOf(
+                        catalog.change("setting the kernel of VM " + vm, picture -> plan(picture, vm, kernel)))
+                .thenCompose(spec -> vmClient.<VmReply>ask(
                                 vm,
                                 RESTART_TIMEOUT.plusSeconds(spec.patienceS()),
                                 "restarting VM " + vm,
@@ -57,15 +66,14 @@ public record KernelChange(Supplier<Member> node) {
                 });
     }
 
-    private static Void requireMountable(Member member, Picture picture, String vm, String name) throws IOException {
+    private static Void requireMountable(ChunkNode chunkNode, Picture picture, String vm, String name)
+            throws IOException {
         KernelEntry kernel = picture.kernels().byName().get(name);
         boolean layered = picture.find(Kind.VMS, vm)
                 .map(entry -> entry.spec().linux())
                 .filter(ImageLinux::layered)
                 .isPresent();
-        if (layered
-                && kernel != null
-                && !LayerSupport.of(kernel, member.chunks().tier())) {
+        if (layered && kernel != null && !LayerSupport.of(kernel, chunkNode.tier())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot change the kernel of VM " + vm

@@ -2,7 +2,7 @@ package dev.stardust.ops.vm;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.MemoryRequest.Verb;
@@ -17,13 +17,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Forwards the requests for a VM's persistent memory to its host. */
-public record MemoryService(Supplier<Member> node) {
+public record MemoryService(Supplier<Catalog> catalog, Supplier<VmClient> vmClient) {
     private static final Duration SHOW_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration SAVE_TIMEOUT = Duration.ofMinutes(30);
-
-    Catalog catalog() {
-        return node.get().catalog();
-    }
 
     static ResolvedSpec requirePersistent(Picture picture, String vm) {
         picture.placed(vm);
@@ -39,8 +35,8 @@ public record MemoryService(Supplier<Member> node) {
     }
 
     CompletionStage<MemoryRequest.Response> askHost(ResolvedSpec vm, Verb verb, String... arguments) {
-        return node.get()
-                .<MemoryRequest.Response>askHostOf(
+        return vmClient.get()
+                .<MemoryRequest.Response>ask(
                         vm.name(),
                         verb == Verb.SHOW ? SHOW_TIMEOUT : SAVE_TIMEOUT,
                         "accessing the persistent memory of VM " + vm.name(),
@@ -58,14 +54,14 @@ public record MemoryService(Supplier<Member> node) {
     }
 
     public CompletionStage<Memories.Status> status(String vm, Verb verb) {
-        return catalog().shown().thenCompose(picture -> {
+        return catalog.get().shown().thenCompose(picture -> {
             ResolvedSpec spec = requirePersistent(picture, vm);
             return askHost(spec, verb).thenApply(response -> MemoryViews.status(picture, spec, response.status()));
         });
     }
 
     public CompletionStage<Memories.Region[]> regions(String vm, Verb verb, String... arguments) {
-        return catalog()
+        return catalog.get()
                 .shown()
                 .thenCompose(picture -> askHost(requirePersistent(picture, vm), verb, arguments))
                 .thenApply(response -> MemoryViews.regions(response.status()));

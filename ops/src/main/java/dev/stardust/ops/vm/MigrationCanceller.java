@@ -1,15 +1,17 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.member.Member;
 import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import java.time.Duration;
@@ -21,12 +23,16 @@ import java.util.concurrent.CompletionStage;
 final class MigrationCanceller {
     private static final Duration LIMIT = Duration.ofSeconds(25);
 
-    private final Member member;
+    private final Catalog catalog;
+    private final Hosts actors;
+    private final HostDesk hostDesk;
     private final String vm;
     private final Retry retry = RetryPolicy.POLL.within(LIMIT).start();
 
-    private MigrationCanceller(Member member, String vm) {
-        this.member = member;
+    private MigrationCanceller(Catalog catalog, Hosts actors, HostDesk hostDesk, String vm) {
+        this.catalog = catalog;
+        this.actors = actors;
+        this.hostDesk = hostDesk;
         this.vm = vm;
     }
 
@@ -34,15 +40,15 @@ final class MigrationCanceller {
      * Completes when the VM is not migrating: its migration was cancelled, or had gone too far and has finished. A VM
      * that does not exist or whose host is down is left to the caller.
      */
-    static CompletionStage<Void> settle(Member member, String vm) {
-        return new MigrationCanceller(member, vm).poll();
+    static CompletionStage<Void> settle(Catalog catalog, Hosts actors, HostDesk hostDesk, String vm) {
+        return new MigrationCanceller(catalog, actors, hostDesk, vm).poll();
     }
 
     private CompletionStage<Void> poll() {
-        return member.catalog().shown().thenCompose(picture -> {
+        return catalog.shown().thenCompose(picture -> {
             Placement place = picture.placements().get(vm);
             return place != null && picture.living().contains(place.host())
-                    ? member.hostDesk().look(place.host(), vm).thenCompose(view -> decide(picture, place.host(), view))
+                    ? hostDesk.look(place.host(), vm).thenCompose(view -> decide(picture, place.host(), view))
                     : CompletableFuture.completedStage(null);
         });
     }
@@ -62,8 +68,8 @@ final class MigrationCanceller {
                             + " s. Check both hosts with 'stardust node ls', then try again");
         }
         if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
-            return MoveExecutor.cancelPending(member.catalog(), vm)
-                    .thenCompose(deleted -> member.catalog()
+            return MoveExecutor.cancelPending(catalog, vm)
+                    .thenCompose(deleted -> catalog
                             .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm)))
                     .thenCompose(cancelled -> poll());
         }
@@ -78,9 +84,9 @@ final class MigrationCanceller {
         if (!picture.isUpgraded(host)) {
             return CompletableFuture.completedStage(null);
         }
-        return MoveExecutor.cancelPending(member.catalog(), vm)
+        return MoveExecutor.cancelPending(catalog, vm)
                 .exceptionally(noMajority -> null)
-                .thenCompose(deleted -> MigrationClient.requestCancel(member.hosts(), host, vm))
+                .thenCompose(deleted -> MigrationClient.requestCancel(actors, host, vm))
                 .exceptionally(unanswered -> null);
     }
 }

@@ -1,10 +1,11 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
@@ -21,7 +22,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Describes the moves of VMs, whoever has started them. */
-public record MoveViews(Supplier<Member> node) {
+public record MoveViews(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     /** Returns the moves in progress. */
     public CompletionStage<List<Dashboard.Move>> running(Picture picture) {
         List<CompletableFuture<Dashboard.Move>> moves = new ArrayList<>();
@@ -33,7 +34,7 @@ public record MoveViews(Supplier<Member> node) {
     }
 
     public CompletionStage<Dashboard.LastMove> last(String vm) {
-        return node.get().catalog().shown().thenCompose(picture -> {
+        return catalog.get().shown().thenCompose(picture -> {
             Placement place = picture.placed(vm);
             return picture.find(Kind.ARRIVALS, vm)
                     .filter(arrival -> arrival.from() != null && arrival.epoch() == place.epoch())
@@ -48,7 +49,7 @@ public record MoveViews(Supplier<Member> node) {
             Picture picture, String vm, String from, String to, String attempt) {
         String toName = picture.hostName(to);
         CompletionStage<MigrationProgress> asked = picture.living().contains(from)
-                ? MigrationClient.progress(node.get().hosts(), from, attempt, "reading the progress of a move")
+                ? MigrationClient.progress(actors.get(), from, attempt, "reading the progress of a move")
                 : CompletableFuture.completedStage(MigrationProgress.UNKNOWN);
         return asked.exceptionally(silent -> MigrationProgress.UNKNOWN)
                 .thenApply(progress -> new Dashboard.Move(

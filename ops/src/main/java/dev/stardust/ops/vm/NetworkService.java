@@ -1,10 +1,11 @@
 package dev.stardust.ops.vm;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Networks;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.NetworkRequest;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
@@ -20,12 +21,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Lists, inspects, tests and removes cluster networks. */
-public record NetworkService(Supplier<Member> node) {
+public record NetworkService(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {
     private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(15);
 
     public CompletionStage<Networks.Network[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> {
+        return catalog.get().shown().thenApply(picture -> {
             List<NetworkMember> members = NetworkMember.all(picture);
             return picture.all(Kind.NETWORKS).keySet().stream()
                     .map(name -> NetworkViews.network(picture, name, members, null))
@@ -34,16 +35,14 @@ public record NetworkService(Supplier<Member> node) {
     }
 
     public CompletionStage<Networks.Network> get(String name) {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .shown()
                 .thenApply(picture ->
                         NetworkViews.network(picture, name, NetworkMember.all(picture), NetworkViews.hosts(picture)));
     }
 
     public CompletionStage<Named> remove(String name) {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .change(
                         "removing network " + name,
                         picture -> NetworkClaims.removeNetwork(picture, name, new Named(name)));
@@ -51,16 +50,15 @@ public record NetworkService(Supplier<Member> node) {
 
     /** Has every living host that has joined the cluster network send test packets to the others. */
     public CompletionStage<Networks.Probe> probe() {
-        Member member = node.get();
-        return member.catalog().shown().thenCompose(picture -> {
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.get().shown().thenCompose(picture -> {
             int members = NetworkMember.all(picture).size();
             Map<String, CompletableFuture<NetworkRequest.Response>> asked = new TreeMap<>();
             for (String host : picture.all(Kind.ROUTERS).keySet()) {
                 if (members > 0 && canAsk(picture, host)) {
                     asked.put(
                             picture.hostName(host),
-                            member.hostDesk()
-                                    .<NetworkRequest.Response>ask(
+                            hostDesk.<NetworkRequest.Response>ask(
                                             host,
                                             PROBE_TIMEOUT,
                                             "testing the cluster network",
@@ -91,12 +89,11 @@ public record NetworkService(Supplier<Member> node) {
     }
 
     /** Returns the count of a VM's refused traffic; null if the VM is not a member, or its host does not respond. */
-    static CompletionStage<NetworkRequest.Response> countRefused(Member member, Picture picture, String vm) {
+    static CompletionStage<NetworkRequest.Response> countRefused(HostDesk hostDesk, Picture picture, String vm) {
         return NetworkMember.find(picture, vm)
                 .map(NetworkMember::host)
                 .filter(host -> canAsk(picture, host))
-                .map(host -> member.hostDesk()
-                        .<NetworkRequest.Response>ask(
+                .map(host -> hostDesk.<NetworkRequest.Response>ask(
                                 host,
                                 COUNT_TIMEOUT,
                                 "counting the refused traffic of " + vm,

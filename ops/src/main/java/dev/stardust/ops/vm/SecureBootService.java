@@ -4,7 +4,6 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.SecureBoot.TrustEntry;
@@ -29,11 +28,11 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Manages the trusted certificates, the signed builds and the approvals of Secure Boot. */
-public record SecureBootService(Supplier<Member> node) {
+public record SecureBootService(Supplier<Catalog> catalog) {
     private static final int MIN_ID_DIGITS = 4;
 
     public CompletionStage<TrustEntry[]> list() {
-        return node.get().catalog().shown().thenApply(SecureBootService::list);
+        return catalog.get().shown().thenApply(SecureBootService::list);
     }
 
     private static TrustEntry[] list(Picture picture) {
@@ -61,7 +60,7 @@ public record SecureBootService(Supplier<Member> node) {
 
     public CompletionStage<TrustEntry> trust(X509Certificate certificate) {
         TrustEntry entry = describe(certificate);
-        return node.get().catalog().change("trusting a certificate", picture -> {
+        return catalog.get().change("trusting a certificate", picture -> {
             picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
             return new Change<>(
                     List.of(),
@@ -75,7 +74,7 @@ public record SecureBootService(Supplier<Member> node) {
                 request.files(),
                 request.signature(),
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
-        return node.get().catalog().change("adding a signed build", picture -> {
+        return catalog.get().change("adding a signed build", picture -> {
             picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
             TrustEntry entry = describe(build, TrustStore.of(picture));
             if (entry.subject() == null) {
@@ -89,7 +88,7 @@ public record SecureBootService(Supplier<Member> node) {
 
     public CompletionStage<Named> untrust(String id) {
         String prefix = id.replace(":", "").toLowerCase(Locale.ROOT); // OpenSSL prints fingerprints as AB:CD.
-        return node.get().catalog().change("removing a certificate or build", picture -> {
+        return catalog.get().change("removing a certificate or build", picture -> {
             List<String> found = Stream.of(list(picture))
                     .map(TrustEntry::name)
                     .filter(name -> name.startsWith(prefix))
@@ -112,7 +111,7 @@ public record SecureBootService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> approve(String vm) {
-        Catalog catalog = node.get().catalog();
+        Catalog catalog = this.catalog.get();
         return catalog.current().thenCompose(picture -> {
             picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
             picture.placed(vm);

@@ -1,14 +1,17 @@
 package dev.stardust.ops.vm;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.event.EventLog;
 import dev.stardust.ops.api.Caller;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.Resizes.Attachment;
 import dev.stardust.ops.resource.Resizes.Resized;
 import dev.stardust.ops.rights.SpecRights;
+import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Resize;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeviceEdits;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -28,7 +31,12 @@ import java.util.function.BiFunction;
 import java.util.function.Supplier;
 
 /** Resizes a VM or changes its devices: computes the new spec, and submits it to the scheduler. */
-public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
+public record VmResizer(
+        Supplier<Catalog> catalog,
+        Supplier<Leader> leader,
+        Supplier<EventLog> eventLog,
+        Supplier<FileExecutor> io,
+        HardwareEdits edits) {
     private static final int MAX_TIMEOUT_S = 3_600;
 
     public CompletionStage<Resized> update(String name, Resizes.Size size) {
@@ -58,8 +66,8 @@ public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
     }
 
     public CompletionStage<Attachment[]> devices(String vm) {
-        Member member = node.get();
-        return member.catalog()
+        FileExecutor io = this.io.get();
+        return catalog.get()
                 .shown()
                 .thenApplyAsync(
                         picture -> {
@@ -68,7 +76,7 @@ public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
                                             picture, picture.vms().get(vm).spec(), edits.disks()::sizeBytes)
                                     .toArray(Attachment[]::new);
                         },
-                        member.blocking());
+                        io);
     }
 
     public CompletionStage<Resized> add(String name, Resizes.AddDevice request, Caller caller) {
@@ -93,9 +101,11 @@ public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
         if (timeoutS < 1 || timeoutS > MAX_TIMEOUT_S) {
             throw HardwareEdits.usage("the timeout must be from 1 to " + MAX_TIMEOUT_S + " seconds, not " + timeoutS);
         }
-        Member member = node.get();
-        return member.catalog()
-                .current()
+        Catalog catalog = this.catalog.get();
+        Leader leader = this.leader.get();
+        EventLog eventLog = this.eventLog.get();
+        FileExecutor io = this.io.get();
+        return catalog.current()
                 .thenComposeAsync(
                         picture -> {
                             picture.requireAlive(vm);
@@ -103,46 +113,43 @@ public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
                             VmEntry before = picture.vms().get(vm);
                             VmEntry wanted = edit.apply(picture, before);
                             ResolvedSpec next = wanted.spec();
-                            return submit(member, before, wanted, timeoutS).thenApply(steps -> {
-                                List<String> fields = SpecChange.resourceDifferences(before.spec(), next);
-                                if (!fields.isEmpty()) {
-                                    member.keepers()
-                                            .events()
-                                            .addForVm(
+                            return submit(catalog, leader, before, wanted, timeoutS)
+                                    .thenApply(steps -> {
+                                        List<String> fields = SpecChange.resourceDifferences(before.spec(), next);
+                                        if (!fields.isEmpty()) {
+                                            eventLog.addForVm(
                                                     vm,
                                                     next.id(),
                                                     "changed " + String.join(", ", fields)
                                                             + (steps.isEmpty() ? "" : ": " + String.join("; ", steps)));
-                                }
-                                return new Resized(
-                                        vm,
-                                        next.cpus().count(),
-                                        next.memoryMib(),
-                                        Attachments.added(picture, before.spec(), next),
-                                        steps);
-                            });
+                                        }
+                                        return new Resized(
+                                                vm,
+                                                next.cpus().count(),
+                                                next.memoryMib(),
+                                                Attachments.added(picture, before.spec(), next),
+                                                steps);
+                                    });
                         },
-                        member.blocking());
+                        io);
     }
 
     /** Returns the steps that the host took. */
-    private static CompletionStage<List<String>> submit(Member member, VmEntry before, VmEntry wanted, int timeoutS) {
+    private static CompletionStage<List<String>> submit(
+            Catalog catalog, Leader leader, VmEntry before, VmEntry wanted, int timeoutS) {
         String vm = before.spec().name();
         AtomicReference<String> steps = new AtomicReference<>("");
-        return member.leader()
-                .decide("changing VM " + vm, replyTo -> Resize.of(before, wanted, timeoutS, replyTo))
-                .thenCompose(decision -> member.leader()
-                        .follow(
-                                decision,
-                                progress -> steps.set(progress.message()),
-                                () -> member.catalog()
-                                        .now()
-                                        .find(Kind.RESIZES, vm)
-                                        .filter(resize -> resize.id()
-                                                .equals(decision.decided().id()))
-                                        .isPresent(),
-                                resumes -> "the leader went down during the change of VM " + vm
-                                        + ". The next leader finishes the change: see 'stardust events " + vm + "'"))
+        return leader.decide("changing VM " + vm, replyTo -> Resize.of(before, wanted, timeoutS, replyTo))
+                .thenCompose(decision -> leader.follow(
+                        decision,
+                        progress -> steps.set(progress.message()),
+                        () -> catalog.now()
+                                .find(Kind.RESIZES, vm)
+                                .filter(resize ->
+                                        resize.id().equals(decision.decided().id()))
+                                .isPresent(),
+                        resumes -> "the leader went down during the change of VM " + vm
+                                + ". The next leader finishes the change: see 'stardust events " + vm + "'"))
                 .thenApply(done -> steps.get().lines().toList());
     }
 }

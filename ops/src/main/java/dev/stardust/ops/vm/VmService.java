@@ -1,18 +1,22 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.Liveness;
+import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms.Ballooned;
 import dev.stardust.ops.resource.Vms.Details;
 import dev.stardust.ops.resource.Vms.Device;
 import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
@@ -34,56 +38,64 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Lists, inspects, starts, stops and removes VMs, by forwarding each request to the VM's host or to the scheduler. */
-public record VmService(Supplier<Member> node) {
+public record VmService(
+        Supplier<Catalog> catalog,
+        Supplier<Liveness> liveness,
+        Supplier<Hosts> actors,
+        Supplier<HostDesk> hostDesk,
+        Supplier<VmClient> vmClient,
+        Supplier<Leader> leader) {
     private static final Logger LOG = LoggerFactory.getLogger(VmService.class);
     private static final Duration QUICK = Duration.ofSeconds(10);
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(60);
 
     /** Returns a live host's report of its VMs, or null if it does not respond in time. */
-    private CompletionStage<Map<String, VmView>> queryHost(Member member, String host) {
-        return member.hostDesk().look(host).exceptionally(failure -> null);
+    private static CompletionStage<Map<String, VmView>> queryHost(HostDesk hostDesk, String host) {
+        return hostDesk.look(host).exceptionally(failure -> null);
     }
 
     public CompletionStage<Vm[]> list() {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .shown()
                 .thenCompose(picture -> list(picture, picture.vms().keySet()));
     }
 
     /** Describes existing VMs. Only their hosts are asked. */
     public CompletionStage<Vm[]> list(Picture picture, Collection<String> vms) {
-        Member member = node.get();
+        Liveness liveness = this.liveness.get();
+        HostDesk hostDesk = this.hostDesk.get();
         Map<String, CompletableFuture<Map<String, VmView>>> asked = new HashMap<>();
         vms.stream()
                 .map(vm -> VmViews.hostOf(picture, vm))
                 .distinct()
                 .filter(picture.living()::contains)
-                .forEach(host -> asked.put(host, queryHost(member, host).toCompletableFuture()));
+                .forEach(host -> asked.put(host, queryHost(hostDesk, host).toCompletableFuture()));
         return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
                 .thenApply(done -> vms.stream()
                         .map(vm -> {
                             var told = asked.get(VmViews.hostOf(picture, vm));
-                            return VmViews.describe(member, picture, vm, told == null ? null : told.join());
+                            return VmViews.describe(liveness, picture, vm, told == null ? null : told.join());
                         })
                         .toArray(Vm[]::new));
     }
 
     public CompletionStage<Details> get(String vm) {
-        Member member = node.get();
-        return member.catalog().shown().thenCompose(picture -> {
+        Liveness liveness = this.liveness.get();
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.get().shown().thenCompose(picture -> {
             String host = picture.placed(vm).host();
-            CompletionStage<Map<String, VmView>> told =
-                    picture.living().contains(host) ? queryHost(member, host) : CompletableFuture.completedFuture(null);
+            CompletionStage<Map<String, VmView>> told = picture.living().contains(host)
+                    ? queryHost(hostDesk, host)
+                    : CompletableFuture.completedFuture(null);
             return told.thenCombine(
-                    NetworkService.countRefused(member, picture, vm),
-                    (views, refused) -> VmViews.details(member, picture, vm, views, refused));
+                    NetworkService.countRefused(hostDesk, picture, vm),
+                    (views, refused) -> VmViews.details(liveness, picture, vm, views, refused));
         });
     }
 
     public CompletionStage<Device[]> devices(String vm) {
-        return node.get()
-                .<DeviceReports>askHostOf(
+        return vmClient.get()
+                .<DeviceReports>ask(
                         vm,
                         QUICK,
                         "reading the device state of " + vm,
@@ -97,8 +109,8 @@ public record VmService(Supplier<Member> node) {
     }
 
     public CompletionStage<Ballooned> setBalloon(String vm, long targetMib) {
-        return node.get()
-                .<VmReply>askHostOf(
+        return vmClient.get()
+                .<VmReply>ask(
                         vm,
                         QUICK,
                         "setting the balloon of " + vm,
@@ -110,7 +122,7 @@ public record VmService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> start(String vm) {
-        return node.get().catalog().shown().thenCompose(picture -> {
+        return catalog.get().shown().thenCompose(picture -> {
             picture.requireNotRelocating(vm);
             picture.find(Kind.VMS, vm)
                     .ifPresent(entry -> ReadOnlyCopy.requireMountable(
@@ -121,7 +133,7 @@ public record VmService(Supplier<Member> node) {
 
     /** Pauses or unpauses the VM, puts it to sleep or wakes it. */
     public CompletionStage<Named> changeSuspension(String vm, HostActor.Verb verb, String caller) {
-        return node.get().catalog().shown().thenCompose(picture -> {
+        return catalog.get().shown().thenCompose(picture -> {
             picture.requireLevel(HostEntry.DENSITY_LEVEL);
             StopCause cause = StopCause.requestedBy(caller);
             return verb == HostActor.Verb.WAKE ? actAndKeepAwake(picture, vm, verb, cause) : act(vm, verb, null, cause);
@@ -132,14 +144,14 @@ public record VmService(Supplier<Member> node) {
     private CompletionStage<Named> actAndKeepAwake(Picture before, String vm, HostActor.Verb verb, StopCause cause) {
         return keepAwake(before, vm)
                 .thenCompose(recorded -> act(vm, verb, null, cause))
-                .thenCompose(awake -> node.get().catalog().shown())
+                .thenCompose(awake -> catalog.get().shown())
                 .thenCompose(after -> keepAwake(after, vm))
                 .thenApply(recorded -> new Named(vm));
     }
 
     /** A migration puts a sleeping VM back to sleep, shortly after its end. A VM must also wake without a quorum. */
     private CompletionStage<Void> keepAwake(Picture picture, String vm) {
-        Catalog catalog = node.get().catalog();
+        Catalog catalog = this.catalog.get();
         if (picture.find(Kind.ARRIVALS, vm).isEmpty() || ArrivalEntry.wasWoken(picture, vm)) {
             return CompletableFuture.completedStage(null);
         }
@@ -156,7 +168,7 @@ public record VmService(Supplier<Member> node) {
 
     /** Cancels a migration of the VM first. A null {@code patienceS} selects the default grace period. */
     public CompletionStage<Named> stopVm(String vm, HostActor.Verb verb, Integer patienceS, String caller) {
-        return MigrationCanceller.settle(node.get(), vm)
+        return MigrationCanceller.settle(catalog.get(), actors.get(), hostDesk.get(), vm)
                 .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(caller)));
     }
 
@@ -169,16 +181,14 @@ public record VmService(Supplier<Member> node) {
         Duration timeout = ACT_TIMEOUT.plusSeconds(
                 verb != HostActor.Verb.END
                         ? 0
-                        : node.get()
-                                .catalog()
+                        : catalog.get()
                                 .now()
                                 .find(Kind.VMS, vm)
                                 .map(entry -> entry.spec().patienceS())
                                 .orElse(0));
         String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
-        return node.get()
-                .<VmReply>askHostOf(
-                        vm, timeout, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
+        return vmClient.get()
+                .<VmReply>ask(vm, timeout, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Named(vm);
@@ -191,11 +201,11 @@ public record VmService(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> remove(String vm, boolean force) {
-        Member member = node.get();
-        CompletionStage<Void> settled =
-                force ? MigrationCanceller.settle(member, vm) : CompletableFuture.completedStage(null);
-        return settled.thenCompose(
-                        done -> member.leader().decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo)))
+        Leader leader = this.leader.get();
+        CompletionStage<Void> settled = force
+                ? MigrationCanceller.settle(catalog.get(), actors.get(), hostDesk.get(), vm)
+                : CompletableFuture.completedStage(null);
+        return settled.thenCompose(done -> leader.decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo)))
                 .thenApply(done -> new Named(vm));
     }
 }

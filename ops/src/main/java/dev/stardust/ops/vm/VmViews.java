@@ -1,7 +1,7 @@
 package dev.stardust.ops.vm;
 
 import dev.stardust.hypervisor.machine.DeviceReport;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Details;
@@ -47,8 +47,8 @@ public final class VmViews {
      * @param refused the host's count of the VM's refused traffic, or null
      */
     public static Details details(
-            Member member, Picture picture, String vm, Map<String, VmView> views, NetworkRequest.Response refused) {
-        Vm described = describe(member, picture, vm, views);
+            Liveness liveness, Picture picture, String vm, Map<String, VmView> views, NetworkRequest.Response refused) {
+        Vm described = describe(liveness, picture, vm, views);
         VmEntry entry = picture.vms().get(vm);
         DeploymentStatus status =
                 entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
@@ -190,7 +190,7 @@ public final class VmViews {
      *
      * @param told the host's report of its VMs, or null if the host did not respond
      */
-    static Vm describe(Member member, Picture picture, String name, Map<String, VmView> told) {
+    static Vm describe(Liveness liveness, Picture picture, String name, Map<String, VmView> told) {
         String host = hostOf(picture, name);
         VmView view = told == null ? null : told.get(name);
         Placement placement = picture.placements().get(name);
@@ -207,7 +207,7 @@ public final class VmViews {
                 known ? view.guest().health() : null,
                 known ? view.exitCode() : null,
                 known ? view.state() : picture.stateOf(host) == HostState.DEAD ? "lost" : "unknown",
-                known ? view.reason() : whyUnreported(member, picture, host, told != null),
+                known ? view.reason() : whyUnreported(liveness, picture, host, told != null),
                 picture.hostName(host),
                 host,
                 placement == null ? 0 : placement.epoch(),
@@ -223,13 +223,13 @@ public final class VmViews {
     }
 
     /** Explains why a host did not report a VM. */
-    private static String whyUnreported(Member member, Picture picture, String host, boolean answers) {
+    private static String whyUnreported(Liveness liveness, Picture picture, String host, boolean answers) {
         String name = picture.hostName(host);
         return switch (picture.stateOf(host)) {
             case STOPPED -> "the node on host " + name + " was stopped; its VMs keep running";
             case DEAD ->
                 "host " + name + " is dead: "
-                        + member.whyLost(host)
+                        + liveness.whyLost(host)
                                 .map(why -> "its lease was " + why)
                                 .orElse("its lease ended");
             case ALIVE ->

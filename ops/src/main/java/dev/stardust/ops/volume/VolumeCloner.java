@@ -4,9 +4,9 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.VolumeEntry;
 import java.util.ArrayList;
@@ -16,12 +16,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Creates new volumes as clones of a volume snapshot, or of the current contents of another volume. */
-public record VolumeCloner(Supplier<Member> node, VolumeContents contents) {
+public record VolumeCloner(Supplier<Catalog> catalog, VolumeContents contents) {
 
     public CompletionStage<Volume[]> createClones(String of, Volumes.Copies request) {
         List<String> names = request.names();
         Names.requireCloneNames(names);
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             String near = picture.find(Kind.VOLUMES, of.replaceFirst("@.*", ""))
                     .map(VolumeEntry::host)
                     .filter(picture.living()::contains)

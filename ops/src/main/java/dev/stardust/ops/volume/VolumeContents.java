@@ -4,7 +4,8 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Volumes.Moment;
 import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
@@ -31,12 +32,12 @@ import java.util.regex.Pattern;
  * Reads and replaces the contents of volumes, for snapshots, clones, imports, resets and resizes. Contents are passed to and
  * from the volume's host as a manifest, a list of chunks.
  */
-public record VolumeContents(Supplier<Member> node) {
+public record VolumeContents(
+        Supplier<Identity> identity,
+        Supplier<Catalog> catalog,
+        Supplier<RaftRegistry> registry,
+        Supplier<SnapshotDesk> snapshots) {
     static final long BYTES_PER_MIB = 1 << 20;
-
-    private Catalog catalog() {
-        return node.get().catalog();
-    }
 
     static Moment describe(String name, VolumeSnapshot kept) {
         return new Moment(name, kept.made(), kept.sizeMib() * BYTES_PER_MIB, kept.content(), kept.orphaned());
@@ -54,8 +55,8 @@ public record VolumeContents(Supplier<Member> node) {
         return send(picture, Verb.KEEP, name, volume, volume.origin())
                 .thenCompose(done -> !canSnapshot(picture, done.inTheWay())
                         ? CompletableFuture.completedStage(manifestOf(done))
-                        : node.get()
-                                .snapshots()
+                        : snapshots
+                                .get()
                                 .keep(picture, done.inTheWay(), new Keeping(true, true, 0))
                                 .thenApply(saved -> saved.spec().extras().volumes().stream()
                                         .filter(mount -> mount.name().equals(name) && !mount.readOnly())
@@ -70,7 +71,7 @@ public record VolumeContents(Supplier<Member> node) {
         VolumeSnapshot snapshot = VolumeSnapshot.now(content, before.sizeMib());
         return before.mountable() == null
                 ? CompletableFuture.completedStage(snapshot)
-                : catalog()
+                : catalog.get()
                         .current()
                         .thenApply(now -> snapshot.withMountable(now.find(Kind.VOLUMES, name)
                                 .map(VolumeEntry::mountable)
@@ -81,7 +82,7 @@ public record VolumeContents(Supplier<Member> node) {
     CompletionStage<?> prepareFor(String name, VolumeEntry volume, VolumeSnapshot content) {
         return volume.mountable() == null || content.mountable() != null
                 ? CompletableFuture.completedStage(null)
-                : catalog().change("resetting volume " + name, now -> {
+                : catalog.get().change("resetting volume " + name, now -> {
                     ContainerRules.requireNoContainer(
                             now, name, "a snapshot that a VM may have written cannot replace");
                     return put(now, name, VolumeRules.find(now, name).withMountable(false));
@@ -92,10 +93,10 @@ public record VolumeContents(Supplier<Member> node) {
             Picture picture, Verb verb, String name, VolumeEntry volume, String content) {
         requireHost(picture, volume.host());
         if (verb != Verb.KEEP) {
-            ReadOnlyCopy.requireNone(catalog().now(), name);
+            ReadOnlyCopy.requireNone(catalog.get().now(), name);
         }
-        return node.get()
-                .snapshots()
+        return snapshots
+                .get()
                 .ask(
                         picture,
                         volume.host(),
@@ -126,7 +127,7 @@ public record VolumeContents(Supplier<Member> node) {
     }
 
     CompletionStage<Moment> registerSnapshot(String volume, String wanted, VolumeSnapshot kept) {
-        return catalog().change("registering a snapshot of volume " + volume, picture -> {
+        return catalog.get().change("registering a snapshot of volume " + volume, picture -> {
             String name = freeSnapshotName(picture, volume, wanted);
             return new Change<>(
                     List.of(picture.unchanged(Kind.VOLUME_SNAPSHOTS, name)),
@@ -157,7 +158,7 @@ public record VolumeContents(Supplier<Member> node) {
             VolumeRules.requireValid(VolumeMount.wrongName(name));
             VolumeRules.requireNew(picture, name);
         }
-        String host = wanted == null ? node.get().identity().hostId() : picture.hostNamed(wanted);
+        String host = wanted == null ? identity.get().hostId() : picture.hostNamed(wanted);
         requireHost(picture, host);
         // An older leader would rewrite the entry without the volume's initial contents.
         picture.living().forEach(each -> SnapshotDesk.requireKeeps(picture, each));
@@ -166,7 +167,7 @@ public record VolumeContents(Supplier<Member> node) {
 
     /** Registers the volume before creating its files, so that no host has files without an entry. */
     CompletionStage<Volume> create(Picture picture, String name, VolumeEntry volume) {
-        return catalog()
+        return catalog.get()
                 .change("creating volume " + name, now -> {
                     VolumeRules.requireNew(now, name);
                     VolumeRules.requireTakesVolumes(now, volume.host());
@@ -187,7 +188,7 @@ public record VolumeContents(Supplier<Member> node) {
         return new Change<>(
                 List.of(picture.unchanged(Kind.VOLUMES, name)),
                 List.of(Kind.VOLUMES.put(name, volume)),
-                VolumeService.describe(node.get(), picture, name, volume));
+                VolumeService.describe(registry.get(), picture, name, volume));
     }
 
     /**
@@ -196,7 +197,7 @@ public record VolumeContents(Supplier<Member> node) {
      */
     CompletionStage<Volume> recordSize(String name, VolumeOrder.Done done, int sizeMib) {
         done.reply().orThrow();
-        return catalog().change("recording the size of volume " + name, picture -> {
+        return catalog.get().change("recording the size of volume " + name, picture -> {
             VolumeEntry volume = VolumeRules.find(picture, name);
             return put(
                     picture,

@@ -3,15 +3,18 @@ package dev.stardust.ops.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.manifest.ImageImporter;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.input.UploadStore;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.image.DiskContents;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -20,21 +23,27 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Creates a volume from a disk image, a directory or a tar file. */
-public record VolumeImporter(Settings settings, UploadStore uploads, Supplier<Member> node, VolumeContents contents) {
+public record VolumeImporter(
+        Settings settings,
+        UploadStore uploads,
+        Supplier<Catalog> catalog,
+        Supplier<ChunkNode> chunkNode,
+        Supplier<FileExecutor> io,
+        VolumeContents contents) {
     public CompletionStage<Volume> importFile(String name, Volumes.FromFile request, Job job) {
         Path file = Names.readable(settings, request.path());
         int wantedMib = request.size() == null ? 0 : VolumeRules.sizeMib(request.size());
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             String host = contents.hostForNew(picture, List.of(name), request.host());
-            return node.get()
-                    .withFiles(() -> store(file, host, wantedMib, job))
+            return io.get()
+                    .submit(() -> store(file, host, wantedMib, job))
                     .thenCompose(volume -> contents.create(picture, name, volume));
         });
     }
 
     private VolumeEntry store(Path file, String host, int wantedMib, Job job) throws IOException {
         VolumeEntry volume;
-        try (DiskFile disk = DiskFile.open(file, Member.temporary(settings))) {
+        try (DiskFile disk = DiskFile.open(file, DataLayout.temporary(settings.data()))) {
             if (!DiskContents.isExt(disk.path())) {
                 throw new IOException("cannot import " + file.getFileName()
                         + " as a volume: it is not an ext4 filesystem that fills its disk. Use such a disk image, a"
@@ -52,7 +61,7 @@ public record VolumeImporter(Settings settings, UploadStore uploads, Supplier<Me
                 throw new IOException("cannot import " + file.getFileName() + ": it needs " + neededMib
                         + " MiB, but the volume is limited to " + mostMib + " MiB");
             }
-            ChunkId content = new ImageImporter(node.get().chunks().tier())
+            ChunkId content = new ImageImporter(chunkNode.get().tier())
                     .importImage(disk, false, job::progress)
                     .root();
             volume = new VolumeEntry(host, (int) Math.max(neededMib, wantedMib), content.hex())

@@ -1,9 +1,10 @@
 package dev.stardust.ops.volume;
 
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Moment;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
 import java.util.concurrent.CompletableFuture;
@@ -14,10 +15,10 @@ import java.util.function.Supplier;
  * Resets a volume to a snapshot or to its initial contents. The current contents are saved as a snapshot first, unless
  * the request discards them.
  */
-public record VolumeRestorer(Supplier<Member> node, VolumeContents contents) {
+public record VolumeRestorer(Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VolumeContents contents) {
 
     public CompletionStage<Volumes.WentBack> reset(String name, Volumes.GoBack request) {
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             VolumeEntry volume = VolumeRules.find(picture, name);
             String to = request.to() == null || VolumeRules.isSnapshot(request.to())
                     ? request.to()
@@ -35,7 +36,7 @@ public record VolumeRestorer(Supplier<Member> node, VolumeContents contents) {
             return before.thenCompose(snapshot -> contents.prepareFor(name, volume, target)
                     .thenCompose(prepared -> contents.send(picture, Verb.REPLACE, name, volume, target.content()))
                     .thenCompose(done -> contents.recordSize(name, done, target.sizeMib()))
-                    .thenCompose(now -> node.get().snapshots().volumeWasReset(name))
+                    .thenCompose(now -> snapshots.get().volumeWasReset(name))
                     .thenApply(done -> new Volumes.WentBack(name, snapshot, target.orphaned())));
         });
     }

@@ -3,15 +3,18 @@ package dev.stardust.ops.volume;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.input.Names;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Moment;
 import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.scheduler.actor.VolumeRemoval;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -24,23 +27,27 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Lists, creates, snapshots, resizes and removes named volumes. Each volume is on one host, which the cluster state records. */
-public record VolumeService(Supplier<Member> node, VolumeContents contents) {
+public record VolumeService(
+        Supplier<Identity> identity,
+        Supplier<Catalog> catalog,
+        Supplier<RaftRegistry> registry,
+        Supplier<HostDesk> hostDesk,
+        VolumeContents contents) {
     public CompletionStage<Volume[]> list() {
-        return node.get().catalog().shown().thenApply(picture -> picture.volumes().entrySet().stream()
-                .map(volume -> describe(node.get(), picture, volume.getKey(), volume.getValue()))
+        return catalog.get().shown().thenApply(picture -> picture.volumes().entrySet().stream()
+                .map(volume -> describe(registry.get(), picture, volume.getKey(), volume.getValue()))
                 .toArray(Volume[]::new));
     }
 
     public CompletionStage<Volume> get(String name) {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .shown()
-                .thenApply(picture -> describe(node.get(), picture, name, VolumeRules.find(picture, name)));
+                .thenApply(picture -> describe(registry.get(), picture, name, VolumeRules.find(picture, name)));
     }
 
-    static Volume describe(Member member, Picture picture, String name, VolumeEntry volume) {
+    static Volume describe(RaftRegistry registry, Picture picture, String name, VolumeEntry volume) {
         Optional<RingSnapshot> ring =
-                member.registry().now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
+                registry.now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
         VolumeCopies copies = new VolumeCopies(picture, ring, name, volume);
         return new Volume(
                 name,
@@ -56,10 +63,10 @@ public record VolumeService(Supplier<Member> node, VolumeContents contents) {
         VolumeRules.requireValid(VolumeMount.wrongName(name));
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : VolumeRules.sizeMib(request.size());
         boolean replicated = isReplicated(request.durability());
-        Member member = node.get();
-        return member.catalog().change("creating volume " + name, picture -> {
+        Identity identity = this.identity.get();
+        return catalog.get().change("creating volume " + name, picture -> {
             VolumeRules.requireNew(picture, name);
-            String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
+            String host = request.host() == null ? identity.hostId() : picture.hostNamed(request.host());
             VolumeRules.requireTakesVolumes(picture, host);
             if (replicated) {
                 picture.requireLevel(
@@ -81,26 +88,26 @@ public record VolumeService(Supplier<Member> node, VolumeContents contents) {
     }
 
     public CompletionStage<Named> remove(String name) {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
+        HostDesk hostDesk = this.hostDesk.get();
         if (VolumeRules.isSnapshot(name)) {
-            return member.catalog().change("removing snapshot " + name, picture -> {
+            return catalog.change("removing snapshot " + name, picture -> {
                 VolumeRules.findSnapshot(picture, name);
                 return new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.delete(name)), new Named(name));
             });
         }
-        return VolumeRemoval.remove(member.catalog(), member.hostDesk(), name).thenApply(Named::new);
+        return VolumeRemoval.remove(catalog, hostDesk, name).thenApply(Named::new);
     }
 
     public CompletionStage<Moment[]> snapshots() {
-        return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.VOLUME_SNAPSHOTS).entrySet().stream()
+        return catalog.get().shown().thenApply(picture -> picture.all(Kind.VOLUME_SNAPSHOTS).entrySet().stream()
                 .map(each -> VolumeContents.describe(each.getKey(), each.getValue()))
                 .sorted(Comparator.comparing(Moment::made))
                 .toArray(Moment[]::new));
     }
 
     public CompletionStage<Moment> export(String name) {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .current()
                 .thenCompose(picture -> contents.read(picture, name))
                 .thenApply(kept -> VolumeContents.describe(name, kept));
@@ -110,8 +117,7 @@ public record VolumeService(Supplier<Member> node, VolumeContents contents) {
         if (wanted != null) {
             Names.require("a snapshot", wanted);
         }
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .current()
                 .thenCompose(picture -> {
                     VolumeRules.find(picture, volume);
@@ -122,7 +128,7 @@ public record VolumeService(Supplier<Member> node, VolumeContents contents) {
     }
 
     public CompletionStage<Volume> resize(String name, int sizeMib) {
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             VolumeEntry volume = VolumeRules.find(picture, name);
             if (sizeMib < volume.sizeMib()) {
                 throw new ClusterException(

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.metrics.GaugeWiring;
 import dev.stardust.ops.metrics.NodeMetrics;
 import io.javalin.Javalin;
 import java.io.IOException;
@@ -25,7 +26,7 @@ class MonitoringEndpointsTest {
     @BeforeEach
     void createMetrics(@TempDir Path data) throws IOException {
         Identity identity = Identity.loadOrCreate(data, "one");
-        metrics = new NodeMetrics("one", data, () -> identity, Optional::empty);
+        metrics = new NodeMetrics("one", data, () -> identity, new GaugeWiring(Optional::empty));
     }
 
     @Test

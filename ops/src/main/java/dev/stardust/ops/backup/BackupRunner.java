@@ -1,0 +1,59 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.vm.catalog.Catalog;
+import java.io.IOException;
+import java.util.function.UnaryOperator;
+
+/** Writes and removes this cluster's backups, and records the results in the schedule and the event log. Methods block. */
+public record BackupRunner(
+        Identity identity,
+        Catalog catalog,
+        ChunkNode chunkNode,
+        BucketTier bucketTier,
+        EventLog eventLog,
+        BackupCapture.Factory captures) {
+    /** Writes a backup to the request's URL, which must be normalized. */
+    Buckets.BackupResult backUp(Buckets.BackupRequest request, Progress progress) throws IOException {
+        BackupRepository target = repository(request.url());
+        target.register(); // Fails before any guest is paused.
+        synchronized (bucketTier.backupLock()) {
+            Buckets.BackupResult result = new BackupWriter(
+                            chunkNode,
+                            bucketTier,
+                            captures.create(request.partial()),
+                            target.store(),
+                            request.verify(),
+                            progress)
+                    .run();
+            target.recordLatest();
+            report("backup " + result.name() + " was written to " + request.url());
+            return result;
+        }
+    }
+
+    /** Removes any backup of this cluster, so that it no longer counts towards the retention. */
+    void remove(String url, String backup) throws IOException {
+        repository(url).remove(backup);
+        updateSchedule(url, schedule -> schedule.without(backup));
+    }
+
+    /** Leaves a schedule alone that has been turned off or given another URL. */
+    void updateSchedule(String url, UnaryOperator<BackupSchedule> change) {
+        BackupSchedule.update(
+                catalog, stored -> stored.map(schedule -> schedule.writesTo(url) ? change.apply(schedule) : schedule));
+    }
+
+    void report(String text) {
+        eventLog.add("cluster", "", text);
+    }
+
+    BackupRepository repository(String url) {
+        return new BackupRepository(identity, catalog, bucketTier, url);
+    }
+}

@@ -1,0 +1,120 @@
+package dev.stardust.ops.host;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.LocalVmHost;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.move.MovedData;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
+import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.MachineInfo;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.Workers;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Collects the inputs from which {@link Inventory} reconciles this host's VMs when a node starts: the VM records on
+ * disk, the VMs in running workers, and the cluster state.
+ */
+public final class InventoryReader {
+    private static final Logger LOG = LoggerFactory.getLogger(InventoryReader.class);
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.everyMs(2_000);
+
+    private InventoryReader() {}
+
+    /** Retries until it succeeds. A node is useless without its VMs, and no VM may be stopped without a quorum. */
+    public static CompletionStage<List<Inventory.Step>> read(
+            String hostId, Catalog catalog, LocalVmHost host, Workers workers, MovedData moved) {
+        return once(hostId, catalog, host, workers, moved).exceptionallyCompose(failure -> {
+            LOG.warn("cannot reconcile this host's VMs with the cluster state yet, retrying: {}", failure.getMessage());
+            return Hosts.later(AFTER_FAILURE.delay(), () -> read(hostId, catalog, host, workers, moved));
+        });
+    }
+
+    private static CompletionStage<List<Inventory.Step>> once(
+            String hostId, Catalog catalog, LocalVmHost host, Workers workers, MovedData moved) {
+        CompletionStage<Picture> known = catalog.change(
+                        "cancelling interrupted moves", now -> OfflineMove.cancelAllOf(now, hostId))
+                .thenCompose(cancelled -> catalog.current())
+                .thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
+                        ? CompletableFuture.completedStage(picture)
+                        : host.records()
+                                .thenCompose(records -> moved.volumeIds()
+                                        .thenCompose(volumes -> catalog.change(
+                                                "reclaiming VMs",
+                                                now -> Inventory.reclaim(hostId, records, volumes, now))))
+                                .thenCompose(done -> catalog.current()));
+        return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
+                        .thenCompose(done -> moved.removeLeftovers(picture, hostId))
+                        .thenCompose(done -> host.records())
+                        .thenApply(records -> new Read(picture, records)))
+                .thenCompose(read -> machines(workers).thenApply(machines -> {
+                    Map<String, ResolvedSpec> specs = new HashMap<>();
+                    read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
+                    return Inventory.plan(
+                            hostId,
+                            read.records(),
+                            machines,
+                            withoutNamesakes(withoutFailovers(read.picture(), read.records()), read.records(), specs),
+                            specs,
+                            vm -> LeftBehind.isOn(read.picture(), hostId, vm));
+                }));
+    }
+
+    /**
+     * Omits the VMs that have failed over and have no record here yet. The host reconciler starts them once it has prepared
+     * their disks. With a record, they would start from their images instead.
+     */
+    static Map<String, Placement> withoutFailovers(Picture picture, Map<String, VmRecord> records) {
+        Map<String, Placement> settled = new HashMap<>(picture.placements());
+        settled.keySet().removeIf(vm -> !records.containsKey(vm) && GuardEntry.isDue(picture, vm));
+        return settled;
+    }
+
+    /** Omits the placements of VMs that only share their name with one of this host's records, which is then discarded. */
+    static Map<String, Placement> withoutNamesakes(
+            Map<String, Placement> placements, Map<String, VmRecord> records, Map<String, ResolvedSpec> specs) {
+        Map<String, Placement> own = new HashMap<>(placements);
+        records.forEach((vm, record) -> {
+            ResolvedSpec listed = specs.get(vm);
+            if (listed != null
+                    && listed.id() != null
+                    && record.spec().id() != null
+                    && !listed.isSameVm(record.spec())) {
+                own.remove(vm);
+            }
+        });
+        return own;
+    }
+
+    private record Read(Picture picture, Map<String, VmRecord> records) {}
+
+    private static CompletionStage<Map<String, MachineInfo>> machines(Workers workers) {
+        List<CompletableFuture<MachineInfo>> asked = new ArrayList<>();
+        for (RemoteMachine machine : workers.machines()) {
+            asked.add(machine.status()
+                    .thenApply(
+                            s -> new MachineInfo(machine.name(), machine.epoch(), machine.tag(), s.phase(), s.reason()))
+                    .toCompletableFuture());
+        }
+        return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new)).thenApply(done -> {
+            Map<String, MachineInfo> found = new HashMap<>();
+            asked.forEach(a -> found.put(a.join().vm(), a.join()));
+            return found;
+        });
+    }
+}

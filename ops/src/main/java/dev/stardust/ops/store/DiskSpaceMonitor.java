@@ -1,0 +1,54 @@
+package dev.stardust.ops.store;
+
+import dev.stardust.chunk.volume.Headroom;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.Txn;
+import java.io.File;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Monitors free space on this host's disk and marks the host as full in the cluster state, so that no new data is
+ * placed on it. {@link DiskSpaceCore} makes the decision.
+ */
+public final class DiskSpaceMonitor implements AutoCloseable {
+    private static final long POLL_MS = 1_000;
+
+    private final Registry registry;
+    private final EventLog events;
+    private final List<File> directories;
+    private final DiskSpaceCore core;
+    private final Lane lane = Background.shared().lane("space");
+
+    /** Starts monitoring the file systems of these directories. The host is full if one of them is. */
+    public DiskSpaceMonitor(String host, Registry registry, EventLog events, List<Path> directories) {
+        this.registry = registry;
+        this.events = events;
+        this.directories = directories.stream().map(Path::toFile).toList();
+        core = new DiskSpaceCore(host);
+        lane.every(POLL_MS, "reporting free disk space", this::poll);
+    }
+
+    private void poll() {
+        File folder = Collections.min(
+                directories,
+                Comparator.comparingDouble(each -> (double) each.getUsableSpace() / Headroom.of(each.getTotalSpace())));
+        boolean was = core.isFull();
+        Optional<Txn> say = core.update(folder.getUsableSpace(), folder.getTotalSpace(), registry.now());
+        if (core.isFull() != was) {
+            events.add("cluster", "", was ? "this host's disk has free space again" : "this host's disk is full");
+        }
+        say.ifPresent(txn -> registry.commit(txn).toCompletableFuture().join());
+    }
+
+    @Override
+    public void close() {
+        lane.shutdownNow();
+    }
+}
