@@ -334,6 +334,37 @@ class ArchitectureTest {
         assertTrue(THREAD_CREATORS.size() <= 50, "at most 50 files may create threads");
     }
 
+    /** The files that may use {@code Member}, each with its reason. */
+    private static final Map<String, String> WIRING = Map.ofEntries(
+            entry("ops.member.StorageRuntime", "starts the storage components"),
+            entry("ops.member.VmRuntime", "starts the components that run VMs"),
+            entry("ops.member.MemoryRuntime", "starts the components that watch memory and CPUs"),
+            entry("ops.member.Keepers", "starts the background maintenance"),
+            entry("ops.member.NodeGuardian", "spawns the actors"),
+            entry("ops.member.Departures", "its released constructor takes a member"),
+            entry("ops.routes.MemberRoutes", "its released methods take a member"),
+            entry("ops.routes.ServiceWiring", "creates the API's services"),
+            entry("ops.metrics.GaugeWiring", "connects the gauges"),
+            entry("ops.node.NodeService", "creates the node's own services"),
+            entry("ops.node.EmbeddedNode", "gives a program the catalog of its node"),
+            entry("ops.node.ClusterSession", "starts and stops the member"),
+            entry("ops.node.ClusterRecovery", "replaces the member in a recovery"),
+            entry("ops.node.AuthorityInstaller", "replaces the member at each TLS stage"),
+            entry("ops.node.TlsSwitch", "waits for the new member at each TLS stage"),
+            entry("ops.node.EncryptionSwitch", "replaces the member with an encrypted one"));
+
+    @Test
+    void onlyTheWiringKnowsTheMember() {
+        Set<String> users = new TreeSet<>();
+        for (JavaClass type : product()) {
+            if (type.getDirectDependenciesFromSelf().stream()
+                    .anyMatch(use -> use.getTargetClass().isEquivalentTo(Member.class))) {
+                users.add(PublicTypes.topLevelName(type.getName()));
+            }
+        }
+        assertEquals(new TreeSet<>(WIRING.keySet()), users, "pass a service the components that it needs");
+    }
+
     private static boolean createsThreads(JavaAccess<?> access) {
         JavaClass owner = access.getTargetOwner();
         return switch (access.getName()) {

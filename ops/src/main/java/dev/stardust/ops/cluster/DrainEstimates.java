@@ -1,16 +1,18 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.offline.OfflineMoves;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Moves.PlannedMove;
 import dev.stardust.ops.vm.MigrationService;
 import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
@@ -22,13 +24,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Plans the drain of a host without starting it, and estimates the cost of each move. */
-public record DrainEstimates(Supplier<Member> node) {
+public record DrainEstimates(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supplier<HostDesk> hostDesk) {
     private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(20);
     private static final long BYTES_PER_SECOND = 1_000_000_000 / Byte.SIZE;
 
     public CompletionStage<PlannedMove[]> plan(String name, boolean allowRestart) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        Hosts actors = this.actors.get();
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.get().current().thenCompose(picture -> {
             String host = picture.hostNamed(name);
             picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
             if (!picture.living().contains(host)) {
@@ -37,25 +40,24 @@ public record DrainEstimates(Supplier<Member> node) {
                         "cannot plan the drain of host " + name + ": it "
                                 + picture.stateOf(host).words() + ". Try again when it is back");
             }
-            return DrainPlanner.preview(picture, member.hostDesk(), host, allowRestart)
+            return DrainPlanner.preview(picture, hostDesk, host, allowRestart)
                     .thenCompose(plan ->
-                            measure(member, picture, host, plan).thenApply(sizes -> describe(picture, plan, sizes)));
+                            measure(actors, picture, host, plan).thenApply(sizes -> describe(picture, plan, sizes)));
         });
     }
 
     private static CompletionStage<OfflineMoves.Sizes> measure(
-            Member member, Picture picture, String host, DrainPlan plan) {
+            Hosts actors, Picture picture, String host, DrainPlan plan) {
         List<String> vms = plan.vms().stream().map(DrainPlan.Step::vm).toList();
         List<String> volumes = picture.volumes().keySet().stream()
                 .filter(volume -> OfflineMove.isOn(picture, volume, host))
                 .toList();
-        return member.hosts()
-                .<Migrations.Command, OfflineMoves.Sizes>ask(
-                        host,
-                        OfflineMoves.NAME,
-                        MEASURE_TIMEOUT,
-                        "measuring the host's disks",
-                        replyTo -> new OfflineMoves.Measure(vms, volumes, replyTo));
+        return actors.<Migrations.Command, OfflineMoves.Sizes>ask(
+                host,
+                OfflineMoves.NAME,
+                MEASURE_TIMEOUT,
+                "measuring the host's disks",
+                replyTo -> new OfflineMoves.Measure(vms, volumes, replyTo));
     }
 
     /** A shared volume counts for the first of its VMs. */

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
@@ -11,6 +11,8 @@ import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -27,12 +29,11 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Starts, describes and cancels the drains of hosts. */
-public record HostDrains(Supplier<Member> node) {
+public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supplier<HostDesk> hostDesk) {
     /** A repeated request keeps the existing deadline and permission to restart, unless it has its own. */
     public CompletionStage<Drain> drain(String name, Integer seconds, boolean allowRestart) {
 
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .change("draining " + name, picture -> {
                     String host = picture.hostNamed(name);
                     picture.requireUpgraded();
@@ -60,8 +61,7 @@ public record HostDrains(Supplier<Member> node) {
     }
 
     public CompletionStage<Named> ready(String name) {
-        return node.get()
-                .catalog()
+        return catalog.get()
                 .change(
                         "cancelling the drain of " + name,
                         picture -> new Change<>(
@@ -73,8 +73,8 @@ public record HostDrains(Supplier<Member> node) {
     }
 
     public CompletionStage<Drain> draining(String name) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.get().current().thenCompose(picture -> {
             String host = picture.hostNamed(name);
             DrainEntry drain = picture.find(Kind.DRAINS, host)
                     .orElseThrow(() -> new ClusterException(
@@ -89,10 +89,7 @@ public record HostDrains(Supplier<Member> node) {
                         new Drain(picture.hostName(host), deadline, stranded(picture, host)));
             }
             return DrainPlanner.current(
-                            picture,
-                            member.hostDesk(),
-                            host,
-                            member.hostDesk().look(host).exceptionally(silent -> Map.of()))
+                            picture, hostDesk, host, hostDesk.look(host).exceptionally(silent -> Map.of()))
                     .thenCompose(plan -> {
                         return all(plan.vms().stream().map(step -> describe(picture, host, plan, step)))
                                 .thenCombine(
@@ -129,7 +126,7 @@ public record HostDrains(Supplier<Member> node) {
         return picture.find(Kind.MIGRATIONS, step.vm())
                 .filter(last -> waitsToMigrate && "aborted".equals(last.state()))
                 .map(last -> MigrationClient.progress(
-                                node.get().hosts(), host, last.attempt(), "reading the result of a migration")
+                                actors.get(), host, last.attempt(), "reading the result of a migration")
                         .handle((progress, failure) -> failure == null
                                         && progress.known()
                                         && !progress.detail().isEmpty()
@@ -151,7 +148,7 @@ public record HostDrains(Supplier<Member> node) {
                 .filter(move ->
                         step.fate() == DrainPlan.Fate.MOVING && picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
                 .map(move -> MigrationClient.progress(
-                                node.get().hosts(), host, move.attempt(), "reading the progress of a move")
+                                actors.get(), host, move.attempt(), "reading the progress of a move")
                         .handle((progress, failure) -> failure != null || progress.going() == null
                                 ? null
                                 : (Integer) progress.going().percent()))

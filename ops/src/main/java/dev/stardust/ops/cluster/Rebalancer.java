@@ -1,8 +1,9 @@
 package dev.stardust.ops.cluster;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Upkeep.Shift;
 import dev.stardust.ops.resource.Vms;
@@ -12,6 +13,8 @@ import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.actor.Reasons;
 import dev.stardust.scheduler.move.ChosenMove;
 import dev.stardust.scheduler.placement.RebalancePlan;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
@@ -22,15 +25,22 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Explains the placement of VMs, and migrates VMs to balance the hosts. */
-public record Rebalancer(Supplier<Member> node, VmService vms, MigrationService migrations) {
+public record Rebalancer(
+        Supplier<Catalog> catalog,
+        Supplier<RaftRegistry> registry,
+        Supplier<HostDesk> hostDesk,
+        Supplier<FileExecutor> io,
+        VmService vms,
+        MigrationService migrations) {
     /** The limit for one request. */
     private static final int MAX_MOVES = 100;
 
     public CompletionStage<Upkeep.Explanation> explain(String name) {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
+        RaftRegistry registry = this.registry.get();
         return vms.get(name).thenApply(details -> {
             Vms.Vm vm = details.vm();
-            Picture picture = member.catalog().now();
+            Picture picture = catalog.now();
             picture.placed(name);
             Reasons reasons = new Reasons(picture, name);
             return new Upkeep.Explanation(
@@ -39,7 +49,7 @@ public record Rebalancer(Supplier<Member> node, VmService vms, MigrationService 
                     vm.host(),
                     reasons.where() + reasons.trouble(),
                     picture.vms().get(name).ruled().restartWords(),
-                    reasons.death(member.registry().voters().size(), Instant.now()),
+                    reasons.death(registry.voters().size(), Instant.now()),
                     reasons.balance(),
                     reasons.hosts());
         });
@@ -72,14 +82,15 @@ public record Rebalancer(Supplier<Member> node, VmService vms, MigrationService 
     }
 
     private CompletionStage<Plan> propose(boolean breaks) {
-        Member member = node.get();
-        return member.catalog()
+        HostDesk hostDesk = this.hostDesk.get();
+        FileExecutor io = this.io.get();
+        return catalog.get()
                 .current()
                 .thenComposeAsync(
-                        picture -> new Balance(member.hostDesk())
+                        picture -> new Balance(hostDesk)
                                 .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MAX_MOVES)
                                 .thenApply(proposal -> new Plan(picture, proposal)),
-                        member.blocking());
+                        io);
     }
 
     private record Plan(Picture picture, Balance.Proposal proposal) {

@@ -22,6 +22,7 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.disk.ImageLoader;
 import dev.stardust.ops.disk.ImageServer;
+import dev.stardust.ops.host.HostShutdown;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.host.SelfTestRuntime;
 import dev.stardust.ops.host.VmClient;
@@ -92,7 +93,7 @@ public final class Member implements AutoCloseable {
     private final Catalog catalog;
     private final Hosts hosts;
     private final HostLease lease;
-    private final HostShutdown shutdown = new HostShutdown(this);
+    private final HostShutdown shutdown;
 
     /** Held while surplus chunks are removed, and during a replication pass; see {@link SurplusChunks#isSettled}. */
     private final Object chunkPlacement = new Object();
@@ -117,6 +118,7 @@ public final class Member implements AutoCloseable {
         this.catalog = Catalog.of(registry);
         this.hosts = new Hosts(() -> node.system(), directory, new LegacyNodeProxies());
         this.lease = new HostLease(identity.hostId(), registry, catalog);
+        this.shutdown = new HostShutdown(identity.hostId(), catalog, registry, lease, hosts, hostDesk());
     }
 
     /** Starts a node without TLS on a running Raft store. Blocks until the cluster sees the host as alive. */

@@ -48,6 +48,7 @@ import dev.stardust.ops.guest.GuestCommands;
 import dev.stardust.ops.guest.GuestConsole;
 import dev.stardust.ops.guest.GuestCopies;
 import dev.stardust.ops.guest.GuestSessions;
+import dev.stardust.ops.host.HostShutdown;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.image.BaseService;
@@ -63,7 +64,6 @@ import dev.stardust.ops.image.RegistryPuller;
 import dev.stardust.ops.input.UploadStore;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.EncryptionRuntime;
-import dev.stardust.ops.member.HostShutdown;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -193,7 +193,7 @@ public final class ServiceWiring {
                 .addTo(routes);
 
         VmService vms = new VmService(catalog, liveness, actors, hostDesk, vmClient, leader);
-        MigrationService migrations = new MigrationService(node);
+        MigrationService migrations = new MigrationService(identity, catalog, actors, hostDesk, leader, eventLog);
         MemoryService memory = new MemoryService(catalog, vmClient);
         GuestSessions sessions = new GuestSessions(catalog, hostDesk);
         new VmRoutes(vms).addTo(routes);
@@ -240,12 +240,12 @@ public final class ServiceWiring {
                         new MemoryUsage(catalog, actors, current(Member::memory)))
                 .addTo(routes);
         new HostRoutes(
-                        new HostDrains(node),
-                        new DrainEstimates(node),
+                        new HostDrains(catalog, actors, hostDesk),
+                        new DrainEstimates(catalog, actors, hostDesk),
                         new HostRemoval(settings, departures, shutdown, jobs))
                 .addTo(routes);
         new UpkeepRoutes(
-                        new Rebalancer(node, vms, migrations),
+                        new Rebalancer(catalog, registry, hostDesk, io, vms, migrations),
                         new StorageService(catalog, actors, chunkNode, bucketTier, collector, jobs),
                         clusterSettings)
                 .addTo(routes);

@@ -69,8 +69,8 @@ final class MigrationCanceller {
         }
         if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
             return MoveExecutor.cancelPending(catalog, vm)
-                    .thenCompose(deleted -> catalog
-                            .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm)))
+                    .thenCompose(deleted -> catalog.change(
+                            "cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm)))
                     .thenCompose(cancelled -> poll());
         }
         if (late || !(inTransit || scheduled)) {

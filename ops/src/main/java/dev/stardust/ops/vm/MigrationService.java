@@ -1,15 +1,18 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms.Migration;
+import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.move.ChosenMove;
 import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.scheduler.move.MoveExecutor;
@@ -17,7 +20,9 @@ import dev.stardust.scheduler.move.MoveStep;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
@@ -28,11 +33,19 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** Moves VMs and volumes to other hosts, and cancels those moves. */
-public record MigrationService(Supplier<Member> node) {
+public record MigrationService(
+        Supplier<Identity> identity,
+        Supplier<Catalog> catalog,
+        Supplier<Hosts> actors,
+        Supplier<HostDesk> hostDesk,
+        Supplier<Leader> leader,
+        Supplier<EventLog> eventLog) {
     /** Cancels a VM's move. Its current step may concern a VM that shares its volumes. */
     public CompletionStage<Named> cancel(String vm) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        Catalog catalog = this.catalog.get();
+        Hosts actors = this.actors.get();
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.current().thenCompose(picture -> {
             picture.placed(vm);
             List<String> group = MovePlan.sharingVolumes(picture, vm);
             Optional<String> copy = group.stream()
@@ -45,17 +58,18 @@ public record MigrationService(Supplier<Member> node) {
             refuseRelocation(picture, moving);
             CompletionStage<Void> laterSteps =
                     copy.isPresent() || picture.goingTo(moving).isPresent()
-                            ? MoveExecutor.cancelPending(member.catalog(), vm)
+                            ? MoveExecutor.cancelPending(catalog, vm)
                             : CompletableFuture.completedStage(null);
             return laterSteps
-                    .thenCompose(deleted -> copy.map(reservation -> cancelCopy(member, reservation))
-                            .orElseGet(() -> cancelMove(member, picture, moving).thenAccept(stays -> {})))
+                    .thenCompose(deleted -> copy.map(reservation -> cancelCopy(catalog, reservation))
+                            .orElseGet(() -> cancelMove(catalog, actors, hostDesk, picture, moving)
+                                    .thenAccept(stays -> {})))
                     .thenApply(cancelled -> new Named(vm));
         });
     }
 
-    private static CompletionStage<Void> cancelCopy(Member member, String reservation) {
-        return member.catalog().change("cancelling the copy of a volume", now -> {
+    private static CompletionStage<Void> cancelCopy(Catalog catalog, String reservation) {
+        return catalog.change("cancelling the copy of a volume", now -> {
             if (!now.isRelocating(reservation)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "cannot cancel the move: the copy of a volume has just ended. Try again");
@@ -64,23 +78,22 @@ public record MigrationService(Supplier<Member> node) {
         });
     }
 
-    private static CompletionStage<Named> cancelMove(Member member, Picture picture, String vm) {
+    private static CompletionStage<Named> cancelMove(
+            Catalog catalog, Hosts actors, HostDesk hostDesk, Picture picture, String vm) {
         String source = picture.placed(vm).host();
         picture.requireUpgraded();
 
         if (picture.isRelocating(vm)) {
-            return member.catalog()
-                    .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
+            return catalog.change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
                     .thenCompose(done -> MigrationClient.PATIENCE.repeatUntil(
-                            view -> view.map(VmView::operation).isEmpty(),
-                            () -> member.hostDesk().look(source, vm)))
-                    .thenCompose(released -> awaitCancelled(member, vm, source, MigrationClient.PATIENCE.start()));
+                            view -> view.map(VmView::operation).isEmpty(), () -> hostDesk.look(source, vm)))
+                    .thenCompose(released -> awaitCancelled(catalog, vm, source, MigrationClient.PATIENCE.start()));
         }
-        return MigrationClient.requestCancel(member.hosts(), source, vm).thenCompose(answer -> {
+        return MigrationClient.requestCancel(actors, source, vm).thenCompose(answer -> {
             if (answer.code() != null) {
                 throw new ClusterException(answer.code(), answer.message());
             }
-            return awaitCancelled(member, vm, source, MigrationClient.PATIENCE.start());
+            return awaitCancelled(catalog, vm, source, MigrationClient.PATIENCE.start());
         });
     }
 
@@ -98,8 +111,8 @@ public record MigrationService(Supplier<Member> node) {
         }
     }
 
-    private static CompletionStage<Named> awaitCancelled(Member member, String vm, String source, Retry retry) {
-        return member.catalog().current().thenCompose(picture -> {
+    private static CompletionStage<Named> awaitCancelled(Catalog catalog, String vm, String source, Retry retry) {
+        return catalog.current().thenCompose(picture -> {
             if (!picture.placed(vm).host().equals(source)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "too late to cancel the migration: VM " + vm + " has already moved");
@@ -107,7 +120,7 @@ public record MigrationService(Supplier<Member> node) {
 
             return picture.goingTo(vm).isEmpty()
                     ? CompletableFuture.completedStage(new Named(vm))
-                    : retry.later(() -> awaitCancelled(member, vm, source, retry), () -> {
+                    : retry.later(() -> awaitCancelled(catalog, vm, source, retry), () -> {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,
                                 "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'");
@@ -122,15 +135,16 @@ public record MigrationService(Supplier<Member> node) {
      * @param restart whether to shut the VM down and start it on the target
      */
     public CompletionStage<Migration> migrate(String vm, String toHost, boolean restart, Terms terms, Job job) {
-        Member member = node.get();
-        return member.catalog().current().thenCompose(picture -> {
+        Catalog catalog = this.catalog.get();
+        HostDesk hostDesk = this.hostDesk.get();
+        return catalog.current().thenCompose(picture -> {
             picture.placed(vm);
             Optional<String> chosen = Optional.ofNullable(toHost).map(picture::hostNamed);
             String source = picture.requireAlive(vm);
             if (chosen.equals(Optional.of(source))) {
                 throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is already on " + toHost);
             }
-            return new MigrationJob(member.catalog(), member.hostDesk(), vm, job)
+            return new MigrationJob(catalog, hostDesk, vm, job)
                     .run(
                             executor(),
                             picture,
@@ -142,7 +156,7 @@ public record MigrationService(Supplier<Member> node) {
 
     /** Moves a volume without any VM. {@code toHost} is null to let the scheduler choose. */
     public CompletionStage<Migration> moveVolume(String volume, String toHost, Terms terms, Job job) {
-        return node.get().catalog().current().thenCompose(picture -> {
+        return catalog.get().current().thenCompose(picture -> {
             MovePlan.requireMovableVolume(picture, volume);
             String target = toHost == null
                     ? MovePlan.targetsOfVolume(picture, HostView.of(picture), volume)
@@ -169,13 +183,14 @@ public record MigrationService(Supplier<Member> node) {
 
     /** Returns an executor for one request to this node. */
     public MoveExecutor executor() {
-        Member member = node.get();
+        Catalog catalog = this.catalog.get();
+        Leader leader = this.leader.get();
         return MoveExecutor.onNode(
-                member.identity().hostId(),
-                member.catalog(),
-                member.hostDesk(),
-                member.keepers().events(),
-                step -> member.leader().start(member.catalog().now(), step));
+                identity.get().hostId(),
+                catalog,
+                hostDesk.get(),
+                eventLog.get(),
+                step -> leader.start(catalog.now(), step));
     }
 
     /** Returns how one VM of a plan moves, as the API names it. */

@@ -1,6 +1,5 @@
 package dev.stardust.ops.vm;
 
-import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
@@ -11,6 +10,7 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
 import dev.stardust.scheduler.move.MigrationClient;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;

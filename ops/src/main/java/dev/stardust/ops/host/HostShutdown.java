@@ -1,19 +1,23 @@
-package dev.stardust.ops.member;
+package dev.stardust.ops.host;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -52,7 +56,12 @@ public final class HostShutdown implements AutoCloseable {
     /** A busy host may fail to respond. Giving up would cut its guests off. */
     private static final RetryPolicy STATUS = RetryPolicy.POLL.attempts(10);
 
-    private final Member member;
+    private final String hostId;
+    private final Catalog catalog;
+    private final RaftRegistry registry;
+    private final Liveness liveness;
+    private final Hosts actors;
+    private final HostDesk hostDesk;
     private final Lane lane = Background.shared().lane("host-shutdown");
 
     /** Set once the VMs are being stopped. */
@@ -61,21 +70,23 @@ public final class HostShutdown implements AutoCloseable {
     /** Whether the cluster state has this host's {@link ShutdownEntry}, whose deletion cancels the shutdown. */
     private volatile boolean recorded;
 
-    HostShutdown(Member member) {
-        this.member = member;
+    public HostShutdown(
+            String hostId, Catalog catalog, RaftRegistry registry, Liveness liveness, Hosts actors, HostDesk hostDesk) {
+        this.hostId = hostId;
+        this.catalog = catalog;
+        this.registry = registry;
+        this.liveness = liveness;
+        this.actors = actors;
+        this.hostDesk = hostDesk;
     }
 
     /** Whether no VM may start. */
-    boolean isUnderWay() {
+    public boolean isUnderWay() {
         return stopping && !isCancelled();
     }
 
     private boolean isCancelled() {
-        return recorded && member.catalog().now().find(Kind.SHUTDOWNS, self()).isEmpty();
-    }
-
-    private String self() {
-        return member.identity().hostId();
+        return recorded && catalog.now().find(Kind.SHUTDOWNS, hostId).isEmpty();
     }
 
     /** Blocks until no VM runs on this host. */
@@ -88,7 +99,7 @@ public final class HostShutdown implements AutoCloseable {
             stopping = false;
             recorded = false;
         }
-        GuestShutdowns guests = new GuestShutdowns(member);
+        GuestShutdowns guests = new GuestShutdowns(hostId, catalog, actors, hostDesk);
         if (record(false) && !stopping) {
             incoming.forEach(guests::cancelMigration);
             CHECKS.within(time.minus(Collections.min(List.of(STOP_TIME, time.dividedBy(2)))))
@@ -116,11 +127,11 @@ public final class HostShutdown implements AutoCloseable {
     }
 
     private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {
-        Picture picture = member.catalog().now();
-        Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, self());
+        Picture picture = catalog.now();
+        Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, hostId);
         boolean failovers = known
                 && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
-                && member.registry().voters().size() >= Fence.LEAST_VOTERS;
+                && registry.voters().size() >= Fence.LEAST_VOTERS;
         return new Nodes.Shutdown(
                 running.stream().filter(moved).toList(),
                 asked.stream()
@@ -131,7 +142,7 @@ public final class HostShutdown implements AutoCloseable {
                         .distinct()
                         .sorted()
                         .filter(vm -> failovers
-                                && picture.isOn(vm, self())
+                                && picture.isOn(vm, hostId)
                                 && FailoverPlan.losesNothing(picture.vms().get(vm)))
                         .toList());
     }
@@ -152,20 +163,19 @@ public final class HostShutdown implements AutoCloseable {
 
     /** An older node's {@code node ready} deletes only the drain. */
     private void followDrain() {
-        Picture now = member.catalog().now();
-        if (now.find(Kind.SHUTDOWNS, self()).isEmpty()) {
+        Picture now = catalog.now();
+        if (now.find(Kind.SHUTDOWNS, hostId).isEmpty()) {
             return;
         }
-        if (now.find(Kind.DRAINS, self()).isEmpty()) {
-            member.catalog()
-                    .change(
-                            "cancelling the shutdown of this host",
-                            picture -> new Change<>(
-                                    List.of(picture.unchanged(Kind.DRAINS, self())),
-                                    picture.find(Kind.DRAINS, self()).isEmpty()
-                                            ? List.of(Kind.SHUTDOWNS.delete(self()))
-                                            : List.of(),
-                                    null));
+        if (now.find(Kind.DRAINS, hostId).isEmpty()) {
+            catalog.change(
+                    "cancelling the shutdown of this host",
+                    picture -> new Change<>(
+                            List.of(picture.unchanged(Kind.DRAINS, hostId)),
+                            picture.find(Kind.DRAINS, hostId).isEmpty()
+                                    ? List.of(Kind.SHUTDOWNS.delete(hostId))
+                                    : List.of(),
+                            null));
         }
         lane.after(RetryPolicy.STEADY.delayMs(), this::followDrain);
     }
@@ -178,7 +188,7 @@ public final class HostShutdown implements AutoCloseable {
 
     /** Returns whether the cluster state now has the entry. */
     private boolean record(boolean stopped) {
-        if (member.lacksMajority()) {
+        if (liveness.lacksMajority()) {
             return false;
         }
         List<String> sleeping = views().values().stream()
@@ -187,25 +197,24 @@ public final class HostShutdown implements AutoCloseable {
                 .sorted()
                 .toList();
         try {
-            member.catalog()
-                    .change("recording the shutdown of this host", picture -> {
+            catalog.change("recording the shutdown of this host", picture -> {
                         requireNotCancelled();
-                        boolean drained = picture.find(Kind.DRAINS, self()).isPresent();
+                        boolean drained = picture.find(Kind.DRAINS, hostId).isPresent();
                         List<Op> ops = new ArrayList<>(List.of(Kind.SHUTDOWNS.put(
-                                self(),
+                                hostId,
                                 new ShutdownEntry(
-                                        !drained || ShutdownEntry.ownsDrain(picture, self()), stopped, sleeping))));
+                                        !drained || ShutdownEntry.ownsDrain(picture, hostId), stopped, sleeping))));
                         if (!drained) {
-                            ops.add(Kind.DRAINS.put(self(), new DrainEntry(null)));
+                            ops.add(Kind.DRAINS.put(hostId, new DrainEntry(null)));
                         }
                         return new Change<>(
                                 List.of(
-                                        picture.unchanged(Kind.DRAINS, self()),
-                                        picture.unchanged(Kind.SHUTDOWNS, self())),
+                                        picture.unchanged(Kind.DRAINS, hostId),
+                                        picture.unchanged(Kind.SHUTDOWNS, hostId)),
                                 ops,
                                 null);
                     })
-                    .thenCompose(written -> member.catalog().current())
+                    .thenCompose(written -> catalog.current())
                     .toCompletableFuture()
                     .orTimeout(REQUEST_TIME.toSeconds(), TimeUnit.SECONDS)
                     .join();
@@ -222,13 +231,13 @@ public final class HostShutdown implements AutoCloseable {
 
     /** Whether a VM is moving, or is about to. */
     private boolean isDraining() {
-        Picture picture = member.catalog().now();
-        if (picture.find(Kind.DRAINS, self()).isEmpty() || member.isCutOff()) {
+        Picture picture = catalog.now();
+        if (picture.find(Kind.DRAINS, hostId).isEmpty() || liveness.isCutOff()) {
             return false;
         }
         Map<String, VmView> views = views();
         return views.values().stream().anyMatch(view -> view.in(VmState.INCOMING, VmState.OUTGOING))
-                || DrainPlanner.hasMovesLeft(picture, self(), views);
+                || DrainPlanner.hasMovesLeft(picture, hostId, views);
     }
 
     /** A sleeping VM is on disk, and survives the reboot. */
@@ -243,7 +252,7 @@ public final class HostShutdown implements AutoCloseable {
     private Map<String, VmView> views() {
         return STATUS.call(
                 CompletionException.class::isInstance,
-                () -> member.hostDesk().look(self()).toCompletableFuture().join());
+                () -> hostDesk.look(hostId).toCompletableFuture().join());
     }
 
     @Override

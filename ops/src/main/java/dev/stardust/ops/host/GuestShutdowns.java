@@ -1,12 +1,15 @@
-package dev.stardust.ops.member;
+package dev.stardust.ops.host;
 
+import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
@@ -22,14 +25,20 @@ import java.util.concurrent.ConcurrentHashMap;
 final class GuestShutdowns {
     private static final Duration REQUEST_TIME = Duration.ofSeconds(10);
 
-    private final Member member;
+    private final String hostId;
+    private final Catalog catalog;
+    private final Hosts actors;
+    private final HostDesk hostDesk;
     private final Set<String> asked = new TreeSet<>();
 
     /** The VMs with a request that is under way or has succeeded. */
     private final Set<String> served = ConcurrentHashMap.newKeySet();
 
-    GuestShutdowns(Member member) {
-        this.member = member;
+    GuestShutdowns(String hostId, Catalog catalog, Hosts actors, HostDesk hostDesk) {
+        this.hostId = hostId;
+        this.catalog = catalog;
+        this.actors = actors;
+        this.hostDesk = hostDesk;
     }
 
     /** Returns the VMs that were asked to shut down. */
@@ -63,14 +72,13 @@ final class GuestShutdowns {
 
     /** Asks the source to cancel a migration. It refuses once the VM has moved. */
     void cancelMigration(String vm) {
-        Placement source = member.catalog().now().placements().get(vm);
-        var unused = member.hosts()
-                .<Migrations.Command, Migrations.Answer>ask(
-                        source == null ? self() : source.host(),
-                        Migrations.NAME,
-                        REQUEST_TIME,
-                        "cancelling the migration",
-                        replyTo -> new Migrations.Cancel(vm, replyTo));
+        Placement source = catalog.now().placements().get(vm);
+        var unused = actors.<Migrations.Command, Migrations.Answer>ask(
+                source == null ? hostId : source.host(),
+                Migrations.NAME,
+                REQUEST_TIME,
+                "cancelling the migration",
+                replyTo -> new Migrations.Cancel(vm, replyTo));
     }
 
     /** The host forgets the cause of the stop if the guest takes longer than the time in the request. */
@@ -90,15 +98,11 @@ final class GuestShutdowns {
         StopCause cause = entry(vm).map(VmEntry::passing).isPresent()
                 ? new StopCause(StopCause.Kind.REQUEST, StopCause.HOST_SHUTDOWN.text())
                 : StopCause.HOST_SHUTDOWN;
-        return member.hostDesk()
-                .tell(self(), vm, REQUEST_TIME, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo));
+        return hostDesk.tell(
+                hostId, vm, REQUEST_TIME, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo));
     }
 
     private Optional<VmEntry> entry(String vm) {
-        return member.catalog().now().find(Kind.VMS, vm);
-    }
-
-    private String self() {
-        return member.identity().hostId();
+        return catalog.now().find(Kind.VMS, vm);
     }
 }
