@@ -403,6 +403,8 @@
               <jvm>${vmm.tests.jvm}</jvm>
               <forkCount>${vmm.tests.jvms}</forkCount>
               <groups>kvm</groups>
+              <!-- Each further engine scans all classes again, which is slow in a lab. -->
+              <includeJUnit5Engines>junit-jupiter</includeJUnit5Engines>
               <tempDir>surefire-vmm</tempDir>
               <rerunFailingTestsCount>${vmm.tests.reruns}</rerunFailingTestsCount>
               <reportsDirectory>${project.build.directory}/surefire-reports/vmm</reportsDirectory>

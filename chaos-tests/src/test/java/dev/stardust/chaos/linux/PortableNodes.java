@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.opentest4j.TestAbortedException;
 
 /**
- * Two node processes with a busybox image, whose VMs run on {@link #HYPERVISOR}. All test classes share one pair, which
+ * Two node processes with TLS, host keys and a busybox image, whose VMs run on {@link #HYPERVISOR}. All test classes share one pair, which
  * stops after the last of them.
  */
 final class PortableNodes implements ExtensionContext.Store.CloseableResource {
@@ -93,7 +93,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         Files.writeString(Files.createDirectories(second.data()).resolve("node.yaml"), "saves-dir: " + saves + "\n");
         cli = Cli.of(nodes, first);
         try {
-            nodes.form(LIMIT_MS);
+            nodes.formWithTls(LIMIT_MS);
             cli.runLong("image", "build", "busybox").ok();
         } catch (Exception | AssertionError e) {
             nodes.close();

@@ -88,13 +88,10 @@ class PortableSshTest {
         }
     }
 
-    /** Named tokens need TLS, so this test has its own nodes. */
     @Test
     @Tag("soak")
-    void theTokenDecidesAccess(@TempDir Path directory) throws Exception {
-        PortableNodes pair = new PortableNodes();
-        try {
-            pair.cli().run("cluster", "secure").ok();
+    void theTokenDecidesAccess(PortableNodes pair, @TempDir Path directory) throws Exception {
+try {
             start(pair, "shop-1");
             for (Map.Entry<String, String> refusal : Map.of(
                             "viewer --role viewer", "but this action needs the role operator. Ask an administrator",
@@ -116,7 +113,7 @@ class PortableSshTest {
                 assertDisconnected(idle.await(), "revoked");
             }
         } finally {
-            pair.close();
+            pair.remove("shop-1");
         }
     }
 

@@ -24,7 +24,7 @@ record ThreeHosts(LocalCluster nodes, Operator user) implements AutoCloseable {
             for (int n = 0; n < 3; n++) {
                 nodes.add("node-" + (n + 1), "127.0.0.1", ports + 10 * n, PortableNodes::emulating);
             }
-            nodes.form(Operator.LIMIT_MS);
+            nodes.formWithTls(Operator.LIMIT_MS);
             Operator user = new Operator(nodes, nodes.member("node-1"));
             SmallKernel.buildBusybox(Cli.of(nodes, user.at()));
             user.out("cluster set lease 7");

@@ -48,7 +48,7 @@ public final class Rehearsal {
     }
 
     private void run(Path folder) throws IOException {
-        cluster.form(START_TIMEOUT_MS);
+        cluster.formWithTls(START_TIMEOUT_MS);
         Path image = folder.resolve("image.raw");
         byte[] bytes = new byte[IMAGE_BYTES];
         new Random(1).nextBytes(bytes);
