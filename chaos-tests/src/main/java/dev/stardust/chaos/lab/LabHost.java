@@ -70,14 +70,14 @@ public final class LabHost implements AutoCloseable {
     private final Path shared;
     private final Process qemu;
     private final BlockingQueue<String> replies = new LinkedBlockingQueue<>();
-    private final LabWatchdog watchdog;
+    private final LabHeartbeat heartbeat;
     private volatile boolean hung;
     private int jobs;
 
     private LabHost(Path shared, Process qemu) {
         this.shared = shared;
         this.qemu = qemu;
-        watchdog = new LabWatchdog(() -> qemu.info().totalCpuDuration().orElse(Duration.ZERO));
+        heartbeat = new LabHeartbeat(() -> qemu.info().totalCpuDuration().orElse(Duration.ZERO));
     }
 
     /**
@@ -208,11 +208,11 @@ public final class LabHost implements AutoCloseable {
 
     private void watch() {
         if (qemu.isAlive()) {
-            if (watchdog.checkHung()) {
+            if (heartbeat.checkHung()) {
                 hung = true;
                 close();
             } else {
-                Background.shared().after("lab-watchdog", LabWatchdog.PERIOD.toMillis(), this::watch);
+                Background.shared().after("lab-heartbeat", LabHeartbeat.PERIOD.toMillis(), this::watch);
             }
         }
     }
@@ -225,7 +225,7 @@ public final class LabHost implements AutoCloseable {
     private void readReplies() {
         try (BufferedReader lines = qemu.inputReader(StandardCharsets.ISO_8859_1)) {
             lines.lines().forEach(line -> {
-                watchdog.heartbeat();
+                heartbeat.received();
                 if (!line.equals("heartbeat")) {
                     replies.add(line);
                 }
