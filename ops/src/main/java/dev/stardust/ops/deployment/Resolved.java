@@ -1,8 +1,8 @@
 package dev.stardust.ops.deployment;
 
 import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.scheduler.actor.LiveChanges;
+import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import java.util.List;

@@ -5,7 +5,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
-import dev.stardust.scheduler.actor.DiskResize;
+import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.KernelEntry;

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.actor;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Update;

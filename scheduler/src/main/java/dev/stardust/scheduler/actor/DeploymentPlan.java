@@ -6,6 +6,8 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.deploy.ApplicationPlan;
+import dev.stardust.scheduler.deploy.VolumePlan;
 import dev.stardust.scheduler.placement.CpuNeed;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
@@ -161,7 +163,9 @@ public final class DeploymentPlan {
             ApplicationPlan.requireCurrent(picture, deployment, options.revision());
         }
         List<Step> unplaced = new ArrayList<>(plan.stepsOf(plan.volumes.vms()));
-        unplaced.addAll(plan.stepsOf(ApplicationPlan.surge(options.update(), unplaced, plan.volumes.vms())));
+        unplaced.addAll(plan.stepsOf(ApplicationPlan.surge(options.update(), plan.volumes.vms(), i -> unplaced.get(i)
+                .change()
+                .restarts())));
         ContainerRules.requireAdmissible(
                 picture, unplaced.stream().map(step -> step.entry().spec()).toList());
         plan.place(unplaced);

@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.Reconfigure.Result;

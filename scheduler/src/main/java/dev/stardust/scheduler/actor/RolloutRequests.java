@@ -8,6 +8,8 @@ import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
+import dev.stardust.scheduler.deploy.ReplicaDrain;
+import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;

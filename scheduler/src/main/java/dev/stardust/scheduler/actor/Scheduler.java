@@ -9,6 +9,7 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.move.DrainController;
 import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;

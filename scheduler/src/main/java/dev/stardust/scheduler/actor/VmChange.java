@@ -38,6 +38,10 @@ public record VmChange(
         return new VmChange(vm, host, kind, List.of(), false, false);
     }
 
+    boolean restarts() {
+        return kind == Kind.RESTART && !live;
+    }
+
     /** Returns the kind of change that users see. */
     public String label() {
         return live ? "live" : kind.label();

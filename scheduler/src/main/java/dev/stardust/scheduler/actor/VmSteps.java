@@ -3,6 +3,7 @@ package dev.stardust.scheduler.actor;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;

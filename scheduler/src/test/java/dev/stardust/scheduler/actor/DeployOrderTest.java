@@ -12,6 +12,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
+import dev.stardust.scheduler.deploy.ApplicationPlan;
+import dev.stardust.scheduler.deploy.JobGate;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -47,7 +49,8 @@ final class DeployOrderTest {
         plan.clear();
         wanted.forEach(vm -> add(vm, kinds["dsw".indexOf(vm.spec().name().charAt(0))]));
         update = file.update();
-        ApplicationPlan.surge(update, plan, wanted).forEach(vm -> add(vm, VmChange.Kind.NEW));
+        ApplicationPlan.surge(update, wanted, i -> plan.get(i).change().restarts())
+                .forEach(vm -> add(vm, VmChange.Kind.NEW));
         return new DeploymentSteps(plan, update, true, step -> false);
     }
 

@@ -14,6 +14,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.TestCluster;
+import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;

@@ -14,6 +14,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.Reconfigure;

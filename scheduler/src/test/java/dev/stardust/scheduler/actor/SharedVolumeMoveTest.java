@@ -13,6 +13,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.deploy.VolumePlan;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.actor.Inventory;

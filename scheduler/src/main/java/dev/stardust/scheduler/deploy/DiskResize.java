@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 /**
  * A disk whose size differs from the size in the deployment file. The node that receives the deploy request computes

@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.NetworkRequest;
@@ -16,7 +16,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 
 /** Takes a replica on the cluster network out of service before a rolling update stops it. */
-final class ReplicaDrain {
+public final class ReplicaDrain {
     private static final Duration RESPONSE_TIME = Duration.ofSeconds(15);
 
     private ReplicaDrain() {}
@@ -27,7 +27,7 @@ final class ReplicaDrain {
      *
      * @param update null if the deploy changes all VMs at once
      */
-    static CompletionStage<?> before(String vm, Update update, Picture picture, HostDesk hosts) {
+    public static CompletionStage<?> before(String vm, Update update, Picture picture, HostDesk hosts) {
         NetworkMember member =
                 update == null ? null : NetworkMember.find(picture, vm).orElse(null);
         if (member == null || update.drainLimitS() == 0 || !hasSubstitute(member, picture)) {
@@ -42,7 +42,7 @@ final class ReplicaDrain {
     }
 
     /** Draining the only VM of a service would only make its outage longer. */
-    static boolean hasSubstitute(NetworkMember member, Picture picture) {
+    private static boolean hasSubstitute(NetworkMember member, Picture picture) {
         ClusterInterface own = member.settings();
         // The VM's own replicas come first, so that a large update does not search all members for each VM.
         String group = picture.vms().get(member.vm()).replicaGroupOrGuess();

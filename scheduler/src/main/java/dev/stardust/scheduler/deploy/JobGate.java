@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
@@ -8,13 +8,13 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /** Decides whether a job has completed or failed. A job has no time limit while its host responds. */
-final class JobGate {
+public final class JobGate {
     private static final int SILENCE_S = 120;
 
     private final String vm;
     private long seenMs;
 
-    JobGate(String vm, long nowMs) {
+    public JobGate(String vm, long nowMs) {
         this.vm = vm;
         seenMs = nowMs;
     }
@@ -24,7 +24,7 @@ final class JobGate {
      *
      * @param view the VM's status; null if its host reports none
      */
-    Optional<VmReply> observe(VmView view, long nowMs) {
+    public Optional<VmReply> observe(VmView view, long nowMs) {
         if (view == null) {
             return nowMs - seenMs < TimeUnit.SECONDS.toMillis(SILENCE_S)
                     ? Optional.empty()

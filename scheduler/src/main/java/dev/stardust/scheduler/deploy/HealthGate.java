@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
  * Decides whether a VM that a rolling update started has become healthy or has failed. The caller supplies the VM's
  * status and the time, from any monotonic clock.
  */
-final class HealthGate {
+public final class HealthGate {
     private static final long NOT_YET = Long.MAX_VALUE;
 
     private final Update update;
@@ -24,12 +24,12 @@ final class HealthGate {
     private final int earlierRestarts;
     private long healthySinceMs = NOT_YET;
 
-    HealthGate(Update update, ResolvedSpec spec, long nowMs) {
+    public HealthGate(Update update, ResolvedSpec spec, long nowMs) {
         this(update, spec, nowMs, 0);
     }
 
     /** @param earlierRestarts the automatic restarts before a live change, which are no failure */
-    HealthGate(Update update, ResolvedSpec spec, long nowMs, int earlierRestarts) {
+    public HealthGate(Update update, ResolvedSpec spec, long nowMs, int earlierRestarts) {
         this.earlierRestarts = earlierRestarts;
         this.update = update;
         this.spec = spec;
@@ -39,7 +39,7 @@ final class HealthGate {
     }
 
     /** Returns a gate for a VM with a health check. Its deadline leaves the check enough time to pass or fail. */
-    static HealthGate untilVerdict(ResolvedSpec spec, int bootS, long nowMs, int earlierRestarts) {
+    public static HealthGate untilVerdict(ResolvedSpec spec, int bootS, long nowMs, int earlierRestarts) {
         HealthCheck check = spec.workload() == null ? null : spec.workload().health();
         int checksS = check == null ? 0 : check.retries() * (check.intervalS() + check.timeoutS());
         return new HealthGate(new Update(1, 0, bootS + checksS, false, false), spec, nowMs, earlierRestarts);
@@ -50,7 +50,7 @@ final class HealthGate {
      *
      * @param view the VM's status; null if its host reports none
      */
-    Optional<VmReply> observe(VmView view, long nowMs) {
+    public Optional<VmReply> observe(VmView view, long nowMs) {
         if (view != null
                 && (view.restarts() > earlierRestarts
                         || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {

@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -20,7 +20,7 @@ import java.util.function.IntFunction;
  * Plans the volumes of a deploy: checks their sizes, and determines which volumes are created on which hosts. Has no
  * side effects.
  */
-final class VolumePlan {
+public final class VolumePlan {
     private final Picture picture;
     private final Map<String, VolumeEntry> there;
     private final Map<String, Integer> sizesMib = new TreeMap<>();
@@ -33,7 +33,7 @@ final class VolumePlan {
      *     also restored get their earlier size.
      * @throws ClusterException CONFLICT if a VM specifies a different size than its volume has
      */
-    VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
+    public VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
         this.picture = picture;
         there = picture.volumes();
         wanted.stream()
@@ -124,7 +124,7 @@ final class VolumePlan {
     }
 
     /** Returns the VMs with the size of each volume filled in. */
-    List<VmEntry> vms() {
+    public List<VmEntry> vms() {
         return vms;
     }
 
@@ -133,7 +133,7 @@ final class VolumePlan {
      *
      * @param hostOf returns the id of the host for the VM at an index
      */
-    Map<String, VolumeEntry> used(IntFunction<String> hostOf) {
+    public Map<String, VolumeEntry> used(IntFunction<String> hostOf) {
         Map<String, VolumeEntry> used = new TreeMap<>();
         for (int i = 0; i < vms.size(); i++) {
             for (VolumeMount volume : vms.get(i).spec().extras().volumes()) {

@@ -1,8 +1,7 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
@@ -19,14 +18,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /** The parts of a deploy's plan that concern dependencies, secrets, canaries and extra replicas. Has no side effects. */
-final class ApplicationPlan {
+public final class ApplicationPlan {
     private ApplicationPlan() {}
 
     /** Refuses a deploy that a held update, an older node or a missing health check would get wrong. */
-    static void requirePossible(Picture picture, String deployment, List<VmEntry> wanted) {
+    public static void requirePossible(Picture picture, String deployment, List<VmEntry> wanted) {
         if (RolloutEntry.held(picture, deployment).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
@@ -55,7 +55,7 @@ final class ApplicationPlan {
     }
 
     /** The last revision of a halted deploy may depend on a job that has failed. */
-    static void requireNotHalted(Picture picture, String deployment) {
+    public static void requireNotHalted(Picture picture, String deployment) {
         if (picture.find(Kind.ROLLOUTS, deployment)
                 .filter(rollout -> rollout.state() == RolloutEntry.State.HALTED && rollout.ordered() != null)
                 .isPresent()) {
@@ -68,7 +68,7 @@ final class ApplicationPlan {
     }
 
     /** A deploy of some VMs must neither undo a later deploy, nor continue a halted one without its jobs. */
-    static void requireCurrent(Picture picture, String deployment, Revision file) {
+    public static void requireCurrent(Picture picture, String deployment, Revision file) {
         Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
         if (last == null
                 || !last.getValue().describesSameVms(file)
@@ -79,7 +79,7 @@ final class ApplicationPlan {
     }
 
     /** Returns the replica groups with {@code pruneReplicas}. */
-    static Set<String> prunedGroups(List<VmEntry> wanted) {
+    public static Set<String> prunedGroups(List<VmEntry> wanted) {
         return wanted.stream()
                 .filter(vm -> vm.ruled().pruneReplicas() != null)
                 .map(VmEntry::replicaGroupOrGuess)
@@ -91,15 +91,14 @@ final class ApplicationPlan {
      * the extra one would not have its data.
      *
      * @param update may be null
+     * @param restarts whether the deploy restarts the VM at this index of {@code wanted}
      */
-    static List<VmEntry> surge(Update update, List<Step> steps, List<VmEntry> wanted) {
+    public static List<VmEntry> surge(Update update, List<VmEntry> wanted, IntPredicate restarts) {
         List<VmEntry> extra = new ArrayList<>();
         Map<String, Integer> counts = new HashMap<>();
-        for (int i = 0; update != null && update.surge() != null && i < steps.size(); i++) {
+        for (int i = 0; update != null && update.surge() != null && i < wanted.size(); i++) {
             VmEntry vm = wanted.get(i);
-            VmChange change = steps.get(i).change();
-            if (change.kind() != VmChange.Kind.RESTART
-                    || change.live()
+            if (!restarts.test(i)
                     || !vm.ruled().has(Startup.Role.REPLICA)
                     || !vm.spec().extras().volumes().stream().allMatch(VolumeMount::readOnly)) {
                 continue;

@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.host;
 
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.vm.catalog.HostState;
@@ -7,16 +7,16 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** Logs an event when a host changes state, for example when it joins or dies. Only the leader logs these events. */
-final class HostEventLogger {
+public final class HostEventLogger {
     private final EventLog events;
     private Map<String, HostState> before;
     private boolean led;
 
-    HostEventLogger(EventLog events) {
+    public HostEventLogger(EventLog events) {
         this.events = events;
     }
 
-    void tick(Picture picture, boolean leads) {
+    public void tick(Picture picture, boolean leads) {
         Map<String, HostState> now = new HashMap<>();
         picture.hosts().keySet().forEach(host -> now.put(host, picture.stateOf(host)));
         if (leads && !led) {

@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.host;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.vm.catalog.Catalog;
@@ -8,11 +8,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** Fails a request to a host as soon as that host goes down or restarts, long before the request would time out. */
-final class HostWatch {
+public final class HostWatch {
     private static final long INTERVAL_MS = 300;
 
     /** A host died or restarted while a request to it was open. */
-    static final class HostGone extends RuntimeException {
+    public static final class HostGone extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         HostGone(String host) {
@@ -22,8 +22,9 @@ final class HostWatch {
 
     private HostWatch() {}
 
-    /** @param asked the cluster state at the time of the request */
-    static <R> CompletionStage<R> watching(Catalog catalog, Picture asked, String host, CompletionStage<R> request) {
+    /** Watches a request that was sent when the cluster state was {@code asked}. */
+    public static <R> CompletionStage<R> watching(
+            Catalog catalog, Picture asked, String host, CompletionStage<R> request) {
         CompletableFuture<R> reply = request.toCompletableFuture();
         if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
             reply.completeExceptionally(new HostGone(asked.hostName(host)));

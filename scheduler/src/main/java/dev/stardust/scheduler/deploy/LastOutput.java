@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.actor;
+package dev.stardust.scheduler.deploy;
 
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostDesk;
@@ -11,7 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
 /** Fetches the end of a VM's log for an error message. */
-final class LastOutput {
+public final class LastOutput {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_LINES = 20;
     private static final int MAX_CHARACTERS = 1_800;
@@ -22,7 +22,7 @@ final class LastOutput {
     private LastOutput() {}
 
     /** Returns text to append to the message; empty if the log is empty or cannot be read. */
-    static CompletionStage<String> of(HostDesk hosts, String host, String vm) {
+    public static CompletionStage<String> of(HostDesk hosts, String host, String vm) {
         return read(hosts, host, vm, 0, "", MAX_PARTS)
                 .thenApply(text -> {
                     List<String> lines =
