@@ -4,7 +4,7 @@
  * root, and could not tell these processes apart.
  *
  * A flow is a socket and a destination. It holds a slot until the kernel would have forgotten it. An open TCP connection outlasts
- * its slot, so the number of its descriptor is limited too. Both programs use the network from one thread at a time, and only IPv4.
+ * its slot, so outgoing connections are counted too. Both programs use the network from one thread at a time, and only IPv4.
  * passt's seccomp filter allows no further system calls.
  */
 #define _GNU_SOURCE
@@ -18,18 +18,28 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { RECENT_SHARE = 4, OPEN_SHARE = 16, MAX_SLOTS = 1 << 20, PROBES = 64, FLOW_SECONDS = 120 };
+enum { RECENT_SHARE = 4, OPEN_SHARE = 16, MAX_SLOTS = 1 << 20, MAX_FDS = 1 << 20, PROBES = 64, FLOW_SECONDS = 120 };
 
 struct slot {
     uint32_t flow, expires;
 };
 
 static struct slot *slots;
-static size_t slot_count, max_sockets;
+static size_t slot_count, connections, max_connections;
 static uint64_t seed;
 
-/* Counts the sockets of each descriptor, because a new socket has another source port. */
-static uint32_t *generations;
+static struct descriptor {
+    uint32_t generation; /* Counts its sockets, because a new socket has another source port. */
+    bool stream, counted;
+} *descriptors;
+
+static struct descriptor *descriptor(int fd) {
+    return slots && fd >= 0 && fd < MAX_FDS ? &descriptors[fd] : NULL;
+}
+
+static bool is_limited(const struct sockaddr *to, socklen_t length) {
+    return slots && to && length >= sizeof(struct sockaddr_in) && to->sa_family == AF_INET;
+}
 
 __attribute__((constructor)) static void configure(void) {
     const char *text = getenv("STARDUST_CONNTRACK_MAX");
@@ -37,9 +47,9 @@ __attribute__((constructor)) static void configure(void) {
     if (entries < OPEN_SHARE) return;
     if (entries > (size_t)MAX_SLOTS * RECENT_SHARE) entries = (size_t)MAX_SLOTS * RECENT_SHARE;
     slot_count = entries / RECENT_SHARE;
-    max_sockets = entries / OPEN_SHARE;
-    generations = calloc(max_sockets, sizeof *generations);
-    if (generations && getentropy(&seed, sizeof seed) == 0) slots = calloc(slot_count, sizeof *slots);
+    max_connections = entries / OPEN_SHARE;
+    descriptors = calloc(MAX_FDS, sizeof *descriptors);
+    if (descriptors && getentropy(&seed, sizeof seed) == 0) slots = calloc(slot_count, sizeof *slots);
     /* The loader ignores a library that it cannot load, so the node asks for this confirmation. */
     if (slots && getenv("STARDUST_CONFIRM")) syscall(SYS_write, STDOUT_FILENO, "flows-limited\n", 14);
 }
@@ -51,9 +61,9 @@ static uint64_t mix(uint64_t value) {
 
 static bool admit(int fd, const void *address, socklen_t length) {
     const struct sockaddr_in *to = address;
-    if (!slots || fd < 0 || !to || length < sizeof *to || to->sin_family != AF_INET) return true;
-    if ((size_t)fd >= max_sockets) return false;
-    uint64_t source = mix((uint64_t)generations[fd] << 32 | (uint32_t)fd);
+    if (!is_limited(address, length)) return true;
+    if (!descriptor(fd)) return false;
+    uint64_t source = mix((uint64_t)descriptors[fd].generation << 32 | (uint32_t)fd);
     uint64_t hash = mix(mix(source ^ ((uint64_t)to->sin_addr.s_addr << 16 | to->sin_port)));
     uint32_t flow = hash >> 32;
     struct timespec now;
@@ -73,14 +83,35 @@ static bool admit(int fd, const void *address, socklen_t length) {
 
 int socket(int domain, int type, int protocol) {
     int fd = syscall(SYS_socket, domain, type, protocol);
-    if (slots && fd >= 0 && (size_t)fd < max_sockets) generations[fd]++;
+    struct descriptor *own = descriptor(fd);
+    if (own) {
+        own->generation++;
+        own->stream = (type & ~(SOCK_NONBLOCK | SOCK_CLOEXEC)) == SOCK_STREAM;
+    }
     return fd;
 }
 
+/* Connecting a datagram socket creates no entry, and some versions of passt do not expect it to fail. */
 int connect(int fd, const struct sockaddr *to, socklen_t length) {
-    if (admit(fd, to, length)) return syscall(SYS_connect, fd, to, length);
-    errno = ECONNREFUSED;
-    return -1;
+    struct descriptor *own = descriptor(fd);
+    if (is_limited(to, length) && (!own || (own->stream && !own->counted))) {
+        if (!own || connections >= max_connections || !admit(fd, to, length)) {
+            errno = ECONNREFUSED;
+            return -1;
+        }
+        own->counted = true;
+        connections++;
+    }
+    return syscall(SYS_connect, fd, to, length);
+}
+
+int close(int fd) {
+    struct descriptor *own = descriptor(fd);
+    if (own && own->counted) {
+        own->counted = false;
+        connections--;
+    }
+    return syscall(SYS_close, fd);
 }
 
 /* A dropped datagram counts as sent. After an error, the caller would close the socket, with its other flows. */

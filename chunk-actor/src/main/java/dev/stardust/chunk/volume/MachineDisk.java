@@ -302,6 +302,7 @@ public final class MachineDisk implements Volume {
 
     /**
      * Frees the space that a rebase has left, which can take a second for each GiB. All other operations can run meanwhile.
+     * After a crash, the next writer frees the rest.
      * Internal: not part of the supported API.
      */
     public void freeSpace() throws IOException {
@@ -357,7 +358,9 @@ public final class MachineDisk implements Volume {
             try {
                 copy = DeltaVolume.open(delta, chunks, target.manifest()).leavingHeadroom();
                 startMirror(copy, target).preCopy();
-                flush(); // Keeps the switch short, which closes the old layers.
+                // These keep the switch short, which closes the old layers.
+                freeSpace();
+                flush();
                 switchTo(copy, chunks);
             } finally {
                 synchronized (this) {

@@ -330,7 +330,8 @@ public final class HostNetwork implements AutoCloseable {
     public synchronized void restartPasst(String socket) {
         state.nics().stream()
                 .filter(nic -> socket.equals(nic.socket()))
-                .forEach(nic -> PasstNetwork.start(nic.withPorts(relays.inner(nic.vm(), nic.ports())), runner));
+                .forEach(nic -> PasstNetwork.start(
+                        nic.withPorts(relays.inner(nic.vm(), nic.ports())), settings.passtLibraries(), runner));
     }
 
     static void requireTaps(Path device) {
@@ -356,7 +357,7 @@ public final class HostNetwork implements AutoCloseable {
                     LOG.warn("{}", BusyPorts.describe(nic.vm(), port, why.get()));
                 }
             }
-            PasstNetwork.start(nic.withPorts(usable), runner);
+            PasstNetwork.start(nic.withPorts(usable), settings.passtLibraries(), runner);
         } catch (NetworkException e) {
             remove(isNic(nic.vm(), nic.index()));
             throw e;

@@ -37,4 +37,8 @@ public record NetworkSettings(
                 .map(GuestNic::bridge)
                 .findFirst();
     }
+
+    Path passtLibraries() {
+        return stateFile.resolveSibling("passt-lib");
+    }
 }

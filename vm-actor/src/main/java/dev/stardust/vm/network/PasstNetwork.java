@@ -48,36 +48,40 @@ final class PasstNetwork {
                 spec.ports());
     }
 
-    /** Starts passt, replacing a leftover process. It is listening when this returns. */
-    static void start(GuestNic nic, CommandRunner runner) {
+    /**
+     * Starts passt, replacing a leftover process. It is listening when this returns.
+     *
+     * @param libraries a directory that no worker can write, because passt runs its files outside the workers' sandbox
+     */
+    static void start(GuestNic nic, Path libraries, CommandRunner runner) {
         stop(nic);
         Path folder = Path.of(nic.socket()).getParent();
         try {
             Files.createDirectories(folder, OwnerOnly.folder());
-            FlowLimit.write(folder);
+            FlowLimit.write(Files.createDirectories(libraries, OwnerOnly.folder()));
         } catch (IOException e) {
-            throw new NetworkException("cannot create " + folder + ": " + e.getMessage(), e);
+            throw new NetworkException("cannot create the files of passt: " + e.getMessage(), e);
         }
         try {
-            runLimited(nic, folder, runner);
+            runLimited(nic, libraries, runner);
         } catch (NetworkException e) {
             throw Files.exists(APPARMOR) && e.getMessage().contains("Permission denied") ? refused(folder, e) : e;
         }
     }
 
-    private static void runLimited(GuestNic nic, Path folder, CommandRunner runner) {
+    private static void runLimited(GuestNic nic, Path libraries, CommandRunner runner) {
         long tableSize = FlowLimit.tableSize();
         // LD_PRELOAD would split a path at a space.
         List<String> command = new ArrayList<>(List.of(
                 "env",
-                "LD_LIBRARY_PATH=" + folder,
+                "LD_LIBRARY_PATH=" + libraries,
                 "LD_PRELOAD=" + FlowLimit.LIBRARY,
                 FlowLimit.TABLE_SIZE + "=" + tableSize,
                 FlowLimit.CONFIRM));
         command.addAll(command(nic, ProcessUser.id()));
         String output = runner.run(command, ""); // passt returns once it runs in the background.
         if (tableSize > 0 && !output.contains(FlowLimit.CONFIRMATION)) {
-            Path library = folder.resolve(FlowLimit.LIBRARY);
+            Path library = libraries.resolve(FlowLimit.LIBRARY);
             LOG.warn(
                     "passt cannot load {}, so VM {} can fill the host's connection-tracking table. Mount its file system without"
                             + " noexec. With AppArmor, add the line 'owner {} mr,' to {} and reload that profile.",

@@ -20,9 +20,9 @@ class FlowLimitTest {
         new ProcessRunner().run("gcc", "-o", directory + "/flows", source.toString());
     }
 
-    /** A table of 256 entries allows 64 flows and 16 descriptors. The program itself uses one UDP flow and 5 descriptors. */
+    /** A table of 256 entries allows 64 flows and 16 open connections. The program itself uses one UDP flow. */
     @ParameterizedTest
-    @CsvSource({"256, udp, 63", "256, tcp-closed, 64", "256, tcp-open, 11", "0, udp, 300", "262144, tcp-open, 300"})
+    @CsvSource({"256, udp, 63", "256, tcp-closed, 64", "256, tcp-open, 16", "0, udp, 300", "262144, tcp-open, 300"})
     void aProcessGetsItsShareOfTheTable(int tableSize, String kind, String passed) {
         String output = new ProcessRunner()
                 .run(

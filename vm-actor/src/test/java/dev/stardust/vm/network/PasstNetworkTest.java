@@ -128,12 +128,13 @@ class PasstNetworkTest {
                         "nft",
                         "add table ip t; add chain ip t c { type filter hook output priority 0; }; add rule ip t c ct state new");
         GuestNic nic = attach();
+        assertFalse(Files.exists(Path.of(nic.socket()).resolveSibling(FlowLimit.LIBRARY)), "workers can write there");
         String size = FlowLimit.TABLE_SIZE + "=";
-        PasstNetwork.start(nic, (command, input) -> {
+        PasstNetwork.start(nic, folder.resolve("library"), (command, input) -> {
             String output = host.runner()
                     .run(
                             command.stream()
-                                    .map(word -> word.startsWith(size) ? size + 2048 : word)
+                                    .map(word -> word.startsWith(size) ? size + 256 : word)
                                     .toList(),
                             input);
             assertTrue(output.contains(FlowLimit.CONFIRMATION), output);
@@ -142,7 +143,7 @@ class PasstNetworkTest {
         try (Guest guest = new Guest(nic);
                 DatagramSocket server = outside.call(() -> new DatagramSocket(4000))) {
             server.setSoTimeout(30_000);
-            for (int port = 4001; port < 5000; port++) {
+            for (int port = 4001; port < 4200; port++) {
                 for (int to : List.of(port, 4000)) {
                     guest.send(InetAddress.getByName(GUEST), InetAddress.getByName(OUTSIDE), 5000, to, new byte[1]);
                 }
@@ -150,8 +151,7 @@ class PasstNetworkTest {
             }
         }
         long entries = host.run("conntrack -L -p udp").lines().count();
-        // A passt that opens a socket for each flow reaches the limit of descriptors first.
-        assertTrue(entries > 1 && entries <= 512, entries + " entries");
+        assertEquals(64, entries);
     }
 
     @Test
