@@ -1,7 +1,7 @@
 // Edits a deployment file, previews its plan on the map, and applies the plan.
 import { useEffect, useState } from "preact/hooks";
 import { perform } from "../actions/action";
-import { prepare, readProject } from "../actions/compose";
+import { isCompose, prepare, readProject } from "../actions/compose";
 import { apply, type Plan } from "../actions/deployments";
 import { ApiError, messageOf, post, type Schemas, TextFile } from "../api/client";
 import { Preview, type Step } from "../map/Preview";
@@ -64,10 +64,6 @@ async function textOf(file: File): Promise<string> {
   }
 }
 
-function isCompose(text: string): boolean {
-  return /^["']?services["']?\s*:/m.test(text) && !/^["']?vms["']?\s*:/m.test(text);
-}
-
 function FileButton(props: { label: string; directory?: boolean; onChosen: (files: File[]) => void }) {
   const onChange = ({ currentTarget: input }: { currentTarget: HTMLInputElement }) => {
     const files = [...(input.files ?? [])];
@@ -106,9 +102,10 @@ export function DeployForm(props: { text: string; file: string; options?: string
       {
         label: "Convert",
         title: "Prepare the Compose project",
-        command: () => cli("plan", project.compose, project.container && ["--runtime", "container"]),
+        command: () =>
+          cli("plan", option("--name", params.name), project.compose, project.container && ["--runtime", "container"]),
         run: async (_, progress) => {
-          const { text, notes } = await prepare(project, progress);
+          const { text = "", notes = [] } = await prepare(project, params.name, progress);
           setSource({ text, file: "deployment.yaml", notes });
           return "The editor has its deployment file.";
         },

@@ -1,6 +1,6 @@
 // Images, volumes, networks and secrets.
 import { type Action, silently } from "../actions/action";
-import { pull } from "../actions/compose";
+import { pull } from "../actions/images";
 import { runVm, targetsOf } from "../actions/vms";
 import { toBase64 } from "../api/bytes";
 import { finished, get, post, remove, type Schemas } from "../api/client";

@@ -74,7 +74,26 @@ class DashboardTest {
         }
     }
 
-    /** Runs first, because the other test kills nodes. */
+    @Test
+    @Order(0)
+    void convertsAComposeFileInJsonAndShowsTheWarningsOfTheCluster() throws Exception {
+        admin.out("image import --name pasted "
+                + ContainerArchive.write(cluster.nodes.folder().resolve("pasted.tar"), "{}"));
+        user.go("deploy");
+        page.fill(
+                "textarea",
+                """
+                {"services": {"web": {"image": "pasted", "configs": ["key"]}}, "configs": {"key": {"content": "x"}}}""");
+        user.press("Convert");
+        user.awaitTask();
+        page.await(".notice", "stardust cluster export-key");
+        String text =
+                page.script("return document.querySelector('textarea').value").asText();
+        assertTrue(text.contains("project.configs.key@"), text);
+        user.go("");
+    }
+
+    /** Runs before the test that kills nodes. */
     @Test
     @Order(1)
     void containerIsNotOfferedALiveMigration() throws Exception {

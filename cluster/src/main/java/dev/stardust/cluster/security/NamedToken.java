@@ -14,6 +14,18 @@ public record NamedToken(String name, String secret) {
     private static final String MARK = "sdt1.";
     private static final Pattern FORM = Pattern.compile("sdt1\\.(" + NAME.pattern() + ")\\.([0-9a-f]{64})");
 
+    /** The limit for the names of images and VMs. */
+    private static final int MAX_OBJECT_NAME = 40;
+
+    /** Returns a generated name of an image or a VM that a token with this prefix may use. The prefix may be null or empty. */
+    public static String withPrefix(String prefix, String name) {
+        if (prefix == null || name.startsWith(prefix)) {
+            return name;
+        }
+        String start = prefix.endsWith("-") ? prefix : prefix + "-";
+        return start + name.substring(Math.max(0, start.length() + name.length() - MAX_OBJECT_NAME));
+    }
+
     public static NamedToken create(String name) {
         return new NamedToken(name, Digests.randomHex());
     }

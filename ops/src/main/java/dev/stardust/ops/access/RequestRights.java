@@ -64,6 +64,7 @@ final class RequestRights {
             Dashboard.TICKET,
             Dashboard.SESSION,
             Dashboard.CONVERT,
+            Dashboard.PREPARE,
             Nodes.SELF,
             Nodes.MEMORY,
             Nodes.CLUSTER,

@@ -163,8 +163,9 @@ public final class ApiServer implements AutoCloseable {
             }
             Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters, null, caller);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
-            CompletionStage<?> answer =
-                    operation.isLong() ? startJob(ctx, operation, call, origin) : ask(operation, call, origin);
+            CompletionStage<?> answer = operation.isLong()
+                    ? startJob(ctx, operation, call, origin)
+                    : ask(operation, call, origin, authenticator.callerOf(ctx));
             ctx.future(() -> answer.toCompletableFuture()
                     .copy()
                     .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
@@ -197,8 +198,58 @@ public final class ApiServer implements AutoCloseable {
         return caller;
     }
 
-    private <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin) {
-        return door.access().run(operation, call, origin, allowed -> routes.ask(operation, allowed));
+    /** Runs a request. {@code sender} throws once the caller's token is no longer valid. */
+    private <Q, A> CompletionStage<A> ask(
+            Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin, Supplier<Caller> sender) {
+        return door.access()
+                .run(
+                        operation,
+                        call,
+                        origin,
+                        allowed -> routes.ask(operation, allowed, new CheckedSubrequests(allowed, origin, sender)));
+    }
+
+    /** Passes each subrequest through the checks of an HTTP request. */
+    private final class CheckedSubrequests implements Subrequests {
+        private final Call<?> outer;
+        private final AccessControl.Origin outerOrigin;
+        private final Supplier<Caller> sender;
+
+        CheckedSubrequests(Call<?> outer, AccessControl.Origin outerOrigin, Supplier<Caller> sender) {
+            this.outer = outer;
+            this.outerOrigin = outerOrigin;
+            this.sender = sender;
+        }
+
+        @Override
+        public <Q, A> CompletionStage<A> send(Operation<Q, A> operation, Q body, Map<String, String> parameters) {
+            String line = operation.method() + " " + operation.path();
+            for (Map.Entry<String, String> parameter : parameters.entrySet()) {
+                line = line.replace("{" + parameter.getKey() + "}", parameter.getValue());
+            }
+            AccessControl.Origin origin =
+                    new AccessControl.Origin(outer.caller(), outerOrigin.from(), outerOrigin.user(), line);
+            try {
+                requireValidToken(origin);
+                Caller caller = admitted(operation, origin);
+                CompletableFuture<A> response = ask(operation, outer.subrequest(body, parameters), origin, sender)
+                        .thenApply(all -> Api.JSON.convertValue(
+                                door.access().visible(operation, caller, all), operation.answer()))
+                        .toCompletableFuture();
+                return operation.isLong() ? response : response.orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS);
+            } catch (ClusterException e) {
+                return CompletableFuture.failedFuture(e);
+            }
+        }
+
+        private void requireValidToken(AccessControl.Origin origin) {
+            try {
+                Caller unused = sender.get();
+            } catch (ClusterException e) {
+                door.access().refused(origin, e.getMessage());
+                throw e;
+            }
+        }
     }
 
     private static EventStream whileValid(EventStream stream, Supplier<Caller> caller) {
@@ -256,13 +307,18 @@ public final class ApiServer implements AutoCloseable {
 
     private <Q, A> CompletionStage<Api.JobState> startJob(
             Context ctx, Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin) {
+        Supplier<Caller> sender = authenticator.callerOf(ctx);
         Job job = routes.jobs()
                 .start(
                         origin.line(),
                         call.word(ASKER),
                         call.caller(),
                         operation.role(),
-                        begun -> ask(operation, new Call<>(call.body(), call.words(), begun, call.caller()), origin));
+                        begun -> ask(
+                                operation,
+                                new Call<>(call.body(), call.words(), begun, call.caller()),
+                                origin,
+                                sender));
         if (job.failure() != null) {
             return CompletableFuture.failedFuture(job.failure());
         }

@@ -2,6 +2,7 @@ package dev.stardust.ops.api;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -22,6 +23,14 @@ public record Call<Q>(Q body, Map<String, List<String>> words, Job job, Caller c
     /** Creates a request whose progress is not reported to anyone. */
     public static <Q> Call<Q> of(Q body, Map<String, List<String>> words) {
         return new Call<>(body, words, new Job(""));
+    }
+
+    /** Returns a request with the same caller and job. */
+    <B> Call<B> subrequest(B content, Map<String, String> parameters) {
+        Map<String, List<String>> all = new HashMap<>();
+        parameters.forEach((name, value) -> all.put(name, List.of(value)));
+        all.put(ApiServer.ASKER, all(ApiServer.ASKER));
+        return new Call<>(content, all, job, caller);
     }
 
     /** Returns the first value of a parameter that is known to be present, such as a path parameter. */

@@ -22,13 +22,23 @@ public final class Routes {
         CompletionStage<A> handle(Call<Q> call);
     }
 
-    private final Map<Operation<?, ?>, Handler<?, ?>> handlers = new LinkedHashMap<>();
+    /** Handles an operation that consists of other operations. Internal: not part of the supported API. */
+    public interface CompositeHandler<Q, A> {
+        CompletionStage<A> handle(Call<Q> call, Subrequests requests);
+    }
+
+    private final Map<Operation<?, ?>, CompositeHandler<?, ?>> handlers = new LinkedHashMap<>();
     private final Map<Operation<?, ?>, Operation<?, ?>> dryRuns = new HashMap<>();
     private final JobTracker jobs = new JobTracker();
     private Around around = new Around() {};
 
     /** Registers the handler of an operation. */
     public <Q, A> Routes on(Operation<Q, A> operation, Handler<Q, A> handler) {
+        return onComposite(operation, (call, requests) -> handler.handle(call));
+    }
+
+    /** Registers a handler that sends further requests for its caller. Internal: not part of the supported API. */
+    public <Q, A> Routes onComposite(Operation<Q, A> operation, CompositeHandler<Q, A> handler) {
         if (handlers.put(operation, handler) != null) {
             throw new IllegalStateException("duplicate handler for " + operation.method() + " " + operation.path());
         }
@@ -61,13 +71,23 @@ public final class Routes {
     }
 
     /** Executes an operation. If the handler throws, the returned stage fails instead. */
-    @SuppressWarnings("unchecked") // on() stores each handler with an operation of the same types.
     public <Q, A> CompletionStage<A> ask(Operation<Q, A> asked, Call<Q> call) {
+        // Code in the node's own process passes no access control.
+        return ask(asked, call, new Subrequests() {
+            @Override
+            public <B, R> CompletionStage<R> send(Operation<B, R> operation, B body, Map<String, String> parameters) {
+                return ask(operation, call.subrequest(body, parameters));
+            }
+        });
+    }
+
+    @SuppressWarnings("unchecked") // Each handler is stored with an operation of the same types.
+    <Q, A> CompletionStage<A> ask(Operation<Q, A> asked, Call<Q> call, Subrequests requests) {
         Operation<Q, A> operation = call.is(Api.DRY_RUN) ? (Operation<Q, A>) dryRuns.getOrDefault(asked, asked) : asked;
-        Handler<Q, A> handler = (Handler<Q, A>) handlers.get(operation);
+        CompositeHandler<Q, A> handler = (CompositeHandler<Q, A>) handlers.get(operation);
         return around.around(operation, call, () -> {
             try {
-                return handler.handle(call);
+                return handler.handle(call, requests);
             } catch (RuntimeException e) {
                 return CompletableFuture.failedFuture(e);
             }

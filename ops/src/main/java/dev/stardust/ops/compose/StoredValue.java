@@ -14,7 +14,7 @@ public final class StoredValue {
 
     private final String name;
     private final boolean directory;
-    private final Content content;
+    private Content content;
     private final List<Value> references = new ArrayList<>();
 
     StoredValue(String name, boolean directory, Content content) {
@@ -33,6 +33,13 @@ public final class StoredValue {
 
     public byte[] read() throws IOException {
         return content.read();
+    }
+
+    /** Keeps the value in memory, so that its files can be deleted. Returns its size in bytes. */
+    int load() throws IOException {
+        byte[] data = content.read();
+        content = () -> data;
+        return data.length;
     }
 
     Value reference(Value place) {

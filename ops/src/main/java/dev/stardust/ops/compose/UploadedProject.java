@@ -17,8 +17,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
-/** Translates a Compose project whose files came in a request. */
+/** Translates and prepares a Compose project whose files came in a request. */
 public final class UploadedProject {
     private static final int MAX_FILES = 2_000;
     private static final int MAX_PATH = 500;
@@ -38,30 +39,77 @@ public final class UploadedProject {
         this.root = root;
     }
 
-    /** Blocks. The files exist below {@code temporary} only during the call. */
+    /** Translates a project, and lists its needs for a client that provides them itself. Blocks. */
     public static Dashboard.Converted convert(Dashboard.Project project, Path temporary) throws IOException {
-        if (project.files().size() > MAX_FILES || project.compose().isEmpty()) {
-            throw usage("a project needs a Compose file, and can have at most " + MAX_FILES + " files");
+        Translation translation = translate(project, null, temporary);
+        Set<Dashboard.NeededImage> images = new LinkedHashSet<>();
+        for (ServiceImage image : translation.images()) {
+            lookUp(project.images(), image.reference()).ifPresent(image::rename);
+            images.add(new Dashboard.NeededImage(
+                    image.reference(), image.name(), !image.policy().equals("never")));
+        }
+        List<Dashboard.NeededValue> values = new ArrayList<>();
+        for (StoredValue value : translation.values()) {
+            lookUp(project.versions(), value.name()).ifPresent(value::storedAs);
+            values.add(new Dashboard.NeededValue(value.name(), value.read(), value.directory()));
+        }
+        return new Dashboard.Converted(
+                translation.text(),
+                List.copyOf(images),
+                values,
+                List.copyOf(translation.externalVolumes()),
+                notes(translation, List.of()));
+    }
+
+    /**
+     * Prepares a result of {@link #translate} for a deploy. The dashboard applies exactly the plan that it has shown, so
+     * images must be replaced now, before that plan. Blocks.
+     */
+    public static Dashboard.Prepared prepare(Translation translation, Preparation.Cluster cluster) throws IOException {
+        Preparation.Result result = new Preparation(translation, Preparation.Mode.DEPLOY, cluster, null).run();
+        return new Dashboard.Prepared(translation.text(), notes(translation, result.notes()), null);
+    }
+
+    private static List<String> notes(Translation translation, List<String> ofCluster) {
+        return Stream.of(translation.warnings(), translation.limits(), ofCluster)
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    /**
+     * Blocks. The files exist below {@code temporary} only during the call.
+     *
+     * @param name replaces the project's name; may be null
+     */
+    public static Translation translate(Dashboard.Project project, String name, Path temporary) throws IOException {
+        if (project.files().size() > MAX_FILES) {
+            throw usage("a project can have at most " + MAX_FILES + " files: use 'stardust deploy' for this project");
         }
         try (TemporaryDirectory work = TemporaryDirectory.in(Files.createDirectories(temporary), "compose-")) {
             Path root = below(work.path().toAbsolutePath().normalize(), project.directory());
             for (Dashboard.ProjectFile file : project.files()) {
                 write(root, file);
             }
-            List<Path> files = project.compose().stream()
-                    .map(file -> root.relativize(below(root, file)))
-                    .toList();
+            List<Path> files = project.compose().isEmpty()
+                    ? DefaultFiles.in(root)
+                    : project.compose().stream().map(file -> below(root, file)).toList();
+            if (files.isEmpty()) {
+                throw usage(
+                        "this directory has no compose.yaml or docker-compose.yml: choose the project's own directory");
+            }
             Translation translation = Translation.of(new ComposeOptions(
-                    files,
+                    files.stream().map(root::relativize).toList(),
                     root,
                     Map.of(),
                     List.of(),
                     List.of(),
-                    null,
+                    name,
                     project.container(),
                     new UploadedProject(root)::read,
                     true));
-            return describe(project, translation, root);
+            requireNoWorkstation(translation, root);
+            loadValues(translation);
+            return translation;
         }
     }
 
@@ -112,40 +160,29 @@ public final class UploadedProject {
         }
     }
 
-    private static Dashboard.Converted describe(Dashboard.Project project, Translation translation, Path root)
-            throws IOException {
+    private static void requireNoWorkstation(Translation translation, Path root) {
         translation.directories().stream().findFirst().ifPresent(directory -> {
             throw usage(
                     "a service writes to the directory ./" + root.relativize(directory)
                             + ", which would have to be on a host: add ':ro', use a volume, or run 'stardust deploy' on that host");
         });
-        Set<Dashboard.NeededImage> images = new LinkedHashSet<>();
         for (ServiceImage image : translation.images()) {
             if (image.build() != null) {
                 throw usage("the image of service " + image.service()
                         + " must be built: use 'stardust deploy' for this project");
             }
-            lookUp(project.images(), image.reference()).ifPresent(image::rename);
-            images.add(new Dashboard.NeededImage(
-                    image.reference(), image.name(), !image.policy().equals("never")));
         }
-        List<Dashboard.NeededValue> values = new ArrayList<>();
+    }
+
+    private static void loadValues(Translation translation) throws IOException {
         long bytes = 0;
         for (StoredValue value : translation.values()) {
-            lookUp(project.versions(), value.name()).ifPresent(value::storedAs);
-            byte[] data = value.read();
-            bytes += data.length;
+            bytes += value.load();
             if (bytes > MAX_VALUE_BYTES) {
                 throw usage("the services mount more than " + (MAX_VALUE_BYTES >> 20)
                         + " MiB of files: use 'stardust deploy' for this project");
             }
-            values.add(new Dashboard.NeededValue(value.name(), data, value.directory()));
         }
-        List<String> notes = new ArrayList<>(translation.warnings());
-        notes.addAll(translation.limits());
-
-        return new Dashboard.Converted(
-                translation.text(), List.copyOf(images), values, List.copyOf(translation.externalVolumes()), notes);
     }
 
     private static Optional<String> lookUp(Map<String, String> map, String key) {

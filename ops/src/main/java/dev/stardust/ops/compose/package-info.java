@@ -1,5 +1,6 @@
 /**
- * Reads Docker Compose projects, and translates them into deployment files. It reads local files, but never uses a cluster.
+ * Reads Docker Compose projects, and translates them into deployment files. A translation reads local files and needs no
+ * cluster. A preparation then gives a cluster the images and values that the translated file refers to.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -68,6 +68,19 @@ public final class Dashboard {
             .withoutGcHold()
             .forOperators();
 
+    /** Each request that a preparation sends has its own rights, audit record and guards. */
+    public static final Operation<Project, Prepared> PREPARE = Operation.post(
+                    "/deployments/prepare",
+                    Project.class,
+                    Prepared.class,
+                    "Translate a Compose project, pull its images as their pull_policy requires, and store its values. Changes no VM. ?name= replaces the project's name.")
+            .withParameter("name", String.class)
+            .asJob()
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold()
+            .forOperators();
+
     private Dashboard() {}
 
     /**
@@ -167,10 +180,10 @@ public final class Dashboard {
      * The files of a Compose project.
      *
      * @param directory the name of its directory, which is the default name of the project
-     * @param compose the paths of its Compose files, of which later ones override earlier ones
+     * @param compose the paths of its Compose files, of which later ones override earlier ones; empty for the default files
      * @param container whether the services run as containers
-     * @param images the name in the cluster for each image reference
-     * @param versions the stored version of each value
+     * @param images the name in the cluster for each image reference; only for a conversion
+     * @param versions the stored version of each value; only for a conversion
      */
     public record Project(
             @Needed String directory,
@@ -197,6 +210,15 @@ public final class Dashboard {
             @Needed List<NeededValue> values,
             @Needed List<String> volumes,
             @Needed List<String> notes) {}
+
+    /**
+     * A project whose images and values are in the cluster.
+     *
+     * @param text the deployment file
+     * @param notes warnings, and which services cannot migrate or fail over
+     * @param step the current step, which is the only field while the job runs
+     */
+    public record Prepared(String text, List<String> notes, String step) {}
 
     /**
      * An image of a project.

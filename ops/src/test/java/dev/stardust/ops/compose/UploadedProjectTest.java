@@ -59,6 +59,22 @@ class UploadedProjectTest {
         assertEquals(0, node.resolve("tmp").toFile().list().length);
     }
 
+    @Test
+    void findsTheDefaultFilesIfTheRequestNamesNone() throws IOException {
+        ProjectFile main = file("docker-compose.yml", "{services: {a: {image: first, hostname: kept}}}");
+        ProjectFile override = file("compose.override.yaml", "{services: {a: {image: second}}}");
+        String text = translateDirectory(main, override).text();
+        assertTrue(text.contains("image: second") && text.contains("hostname: kept"), text);
+        String message = assertThrows(ClusterException.class, () -> translateDirectory(override))
+                .getMessage();
+        assertTrue(message.contains("has no compose.yaml"), message);
+    }
+
+    private Translation translateDirectory(ProjectFile... files) throws IOException {
+        return UploadedProject.translate(
+                new Dashboard.Project("shop", List.of(files), List.of(), false, null, null), null, node);
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {

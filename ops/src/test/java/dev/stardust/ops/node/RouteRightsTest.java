@@ -12,6 +12,7 @@ import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
@@ -64,6 +65,7 @@ class RouteRightsTest {
     @TempDir
     static Path folder;
 
+    private static OneImageRegistry registry;
     private static EmbeddedNode node;
     private static ApiServer stubs;
     private static ApiServer real;
@@ -71,7 +73,10 @@ class RouteRightsTest {
 
     @BeforeAll
     static void start() throws Exception {
+        registry = new OneImageRegistry();
         node = EmbeddedNode.start(
+                "--registry",
+                "http://" + registry.host(),
                 "--data",
                 folder.toString(),
                 "--name",
@@ -105,6 +110,7 @@ class RouteRightsTest {
     @AfterAll
     static void stop() throws IOException {
         Stream.of(stubs, real).filter(Objects::nonNull).forEach(ApiServer::close);
+        registry.close();
         node.close();
     }
 
@@ -317,5 +323,92 @@ class RouteRightsTest {
                         .filter(record -> record.request().equals("DELETE /tokens/brief"))
                         .map(record -> record.token() + " " + record.user() + " " + record.result())
                         .toList());
+    }
+
+    /** Creates an operator whose prefix is its name. */
+    private static void createPuller(String name, String... registries) {
+        Grants grants = new Grants(null, null, null, List.of(registries), false, false);
+        TOKENS.put(
+                name,
+                await(node.ask(Tokens.CREATE, new Tokens.Create(name, "operator", null, name, grants)))
+                        .token());
+    }
+
+    /** Prepares a project of one service as the dashboard does, and returns the finished job or the error. */
+    private static JsonNode prepare(String token, String name, String service) throws IOException {
+        String text = "{services: {web: {configs: [key], " + service
+                + "}}, configs: {key: {content: hidden}}, volumes: {foreign: {external: true}}}";
+        Dashboard.ProjectFile file =
+                new Dashboard.ProjectFile("compose.yaml", text.getBytes(StandardCharsets.UTF_8), false);
+        String project =
+                Api.JSON.writeValueAsString(new Dashboard.Project("shop", List.of(file), List.of(), false, null, null));
+        JsonNode job = Api.JSON.readTree(
+                send(port + 1, "POST", "/deployments/prepare?name=" + name, project, TOKENS.get(token))
+                        .body());
+        while (job.has("job") && job.path("state").asText("running").equals("running")) {
+            String path = "/jobs/" + job.get("job").asText() + "?waitMs=10000";
+            job = Api.JSON.readTree(send(port + 1, "GET", path, null, TOKENS.get("administrator"))
+                    .body());
+        }
+        return job;
+    }
+
+    private static void assertContains(String part, Object whole) {
+        assertTrue(whole.toString().contains(part), whole::toString);
+    }
+
+    private static List<String> auditOf(String token) {
+        return await(node.ask(Tokens.AUDIT, null)).records().stream()
+                .filter(record -> token.equals(record.token()))
+                .map(record -> record.request() + " " + record.result())
+                .toList();
+    }
+
+    @Test
+    void aPreparationFollowsThePullPolicyAndIsAuditedAsItsRequests() throws Exception {
+        createPuller("ann", registry.host());
+        Function<String, String> read = path ->
+                send(port + 1, "GET", path, null, TOKENS.get("operator")).body();
+        registry.publish("first-version");
+        JsonNode job = prepare("ann", "ann-shop", "image: app");
+        Stream.of("image: ann-app", "ann-shop.configs.key@", "stardust cluster export-key")
+                .forEach(part -> assertContains(part, job));
+        assertFalse(job.toString().contains("hidden"), job::toString);
+        assertEquals(
+                List.of("POST /images/pull accepted", "POST /secrets/ann-shop.configs.key/versions accepted"),
+                auditOf("ann"));
+        assertContains("token ann@127.0.0.1", read.apply("/events"));
+
+        registry.publish("second-version");
+        assertContains("image: ann-app", prepare("ann", "ann-shop", "image: app"));
+        assertContains("first-version", read.apply("/images/ann-app"));
+        assertContains("image: ann-app", prepare("ann", "ann-shop", "image: app, pull_policy: always"));
+        assertContains("second-version", read.apply("/images/ann-app"));
+    }
+
+    @Test
+    void aPreparationHasOnlyThePresentRightsOfItsCaller() throws Exception {
+        registry.publish("tool");
+        await(node.ask(Volumes.CREATE, new Volumes.Create("foreign", "16MiB", null, null)));
+        createPuller("bob");
+        assertContains("--allow-registry", prepare("bob", "bob", "image: tool"));
+        assertContains("volume foreign does not exist", prepare("bob", "bob", "image: tool, volumes: ['foreign:/f']"));
+
+        createPuller("eve", registry.host());
+        registry.beforeNextResponse(() -> await(node.ask(Tokens.REVOKE, null, "token", "eve")));
+        assertEquals(
+                "REFUSED", prepare("eve", "eve", "image: tool").path("code").asText());
+        assertEquals(
+                List.of("POST /images/pull accepted", "POST /secrets/eve.configs.key/versions refused"),
+                auditOf("eve"));
+
+        assertContains("cannot use the secret 'shop.configs.key'", prepare("bob", "shop", "image: tool"));
+        assertEquals(
+                List.of(
+                        "POST /images/pull refused",
+                        "POST /deployments/prepare refused",
+                        "POST /secrets/shop.configs.key/versions refused"),
+                auditOf("bob").stream().distinct().toList());
+        assertContains("image: eve-tool", prepare("operator", "shop", "image: tool, volumes: ['foreign:/f']"));
     }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.access;
 
 import dev.stardust.cluster.security.Grants;
+import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
@@ -29,7 +30,6 @@ import picocli.CommandLine.Parameters;
             RotateCommand.RootToken.class
         })
 public final class TokenCommand {
-    private static final int MAX_NAME = 40;
 
     public static Tokens.Token requireSupport(ApiClient client, String what) {
         try {
@@ -46,11 +46,7 @@ public final class TokenCommand {
     /** Returns a name that the command has chosen, with the prefix of a limited token. */
     public static String withPrefix(ApiClient client, String name) {
         String prefix = client.hasNamedToken() ? client.ask(Tokens.SELF, null).prefix() : null;
-        if (prefix == null || name.startsWith(prefix)) {
-            return name;
-        }
-        String start = prefix.endsWith("-") ? prefix : prefix + "-";
-        return start + name.substring(Math.max(0, start.length() + name.length() - MAX_NAME));
+        return NamedToken.withPrefix(prefix, name);
     }
 
     private static String limits(Tokens.Token token) {

@@ -11,6 +11,7 @@ import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.cli.vm.PsCommand;
+import dev.stardust.ops.compose.Preparation.Mode;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -101,12 +102,8 @@ public final class DeployCommand implements Callable<Integer> {
         }
         String query = overrides.addedTo(options.query(), client, source);
         if (source.compose() != null) {
-            new ComposeSetup(
-                            client,
-                            source.compose(),
-                            dryRun ? ComposeSetup.Mode.PREVIEW : ComposeSetup.Mode.DEPLOY,
-                            rebuilds)
-                    .run();
+            new ComposeSetup(client, source.compose())
+                    .run(dryRun ? Mode.PREVIEW : rebuilds ? Mode.REBUILD : Mode.DEPLOY);
         }
         Plan plan = ApiClient.read(upload(client, source, Deployments.PLAN, query), Plan.class);
         PrintWriter out = spec.commandLine().getOut();

@@ -5,20 +5,16 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.TextFiles;
 import dev.stardust.ops.compose.ComposeOptions;
+import dev.stardust.ops.compose.DefaultFiles;
 import dev.stardust.ops.compose.Translation;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The files of {@code deploy}, {@code plan}, {@code validate} and {@code convert}: one deployment file, or a Compose project. */
 final class DeployFiles {
-    private static final List<String> USUAL =
-            List.of("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml");
-
     @Parameters(
             paramLabel = "FILE",
             converter = TextFiles.AsTyped.class,
@@ -128,18 +124,9 @@ final class DeployFiles {
         }
         Path here = context.path("").toAbsolutePath().normalize();
         for (Path directory = here; directory != null; directory = directory.getParent()) {
-            Optional<Path> main = USUAL.stream()
-                    .map(directory::resolve)
-                    .filter(Files::isRegularFile)
-                    .findFirst();
-            if (main.isPresent()) {
-                Stream<Path> override = USUAL.stream()
-                        .map(name -> main.get().resolveSibling(name.replace(".", ".override.")))
-                        .filter(Files::isRegularFile)
-                        .limit(1);
-                return Stream.concat(main.stream(), override)
-                        .map(here::relativize)
-                        .toList();
+            List<Path> found = DefaultFiles.in(directory);
+            if (!found.isEmpty()) {
+                return found.stream().map(here::relativize).toList();
             }
         }
         throw new CliException(

@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.support.ResultCommand;
+import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Plan;
 import java.io.PrintWriter;
@@ -34,7 +35,7 @@ public final class PlanCommand extends ResultCommand<Plan> {
         source = files.read(overrides.name());
         String query = overrides.addedTo(options.query(), client, source);
         if (source.compose() != null) {
-            new ComposeSetup(client, source.compose(), ComposeSetup.Mode.PLAN, false).run();
+            new ComposeSetup(client, source.compose()).run(Preparation.Mode.PLAN);
         }
         return ApiClient.read(DeployCommand.upload(client, source, Deployments.KEEP_PLAN, query), Plan.class);
     }

@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.resource.Deployments;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -36,8 +37,8 @@ public final class ValidateCommand implements Callable<Integer> {
         DeployFiles.Source source = files.read(overrides.name());
         ApiClient client = node.client();
         String query = overrides.addedTo("", client, source);
-        boolean complete = source.compose() == null
-                || new ComposeSetup(client, source.compose(), ComposeSetup.Mode.CHECK, false).run();
+        boolean complete =
+                source.compose() == null || new ComposeSetup(client, source.compose()).run(Preparation.Mode.CHECK);
         if (complete) {
             DeployCommand.upload(client, source, Deployments.VALIDATE, query);
         }

@@ -1,0 +1,206 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Images.Sought;
+import dev.stardust.ops.resource.Secrets;
+import dev.stardust.ops.resource.Volumes;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Gives a cluster the images and values that a {@link Translation} refers to, and writes their names and versions into the
+ * translation. It changes no VM. The CLI runs it for a local project, and a node for an uploaded one. Blocks.
+ */
+public final class Preparation {
+    /** How much a preparation may change. Each mode includes the earlier ones. */
+    public enum Mode {
+        /** Changes nothing. */
+        CHECK,
+        /** Adds missing images, without which there is no plan. */
+        PREVIEW,
+        /** Stores values and creates directories, which a stored plan needs. */
+        PLAN,
+        /** Also replaces images as their pull_policy requires. Other deployments may use these images. */
+        DEPLOY,
+        /** Also builds the images that exist. */
+        REBUILD;
+
+        public boolean includes(Mode other) {
+            return compareTo(other) >= 0;
+        }
+    }
+
+    /** The requests to the cluster, which have the user's rights. */
+    public interface Cluster {
+        Volumes.Volume[] volumes();
+
+        /** Resolves an image name. With {@code remote}, ignores the names of the cluster's images. */
+        Sought seek(String name, boolean remote);
+
+        /** Returns the name with the prefix of the user's token. */
+        String withPrefix(String name);
+
+        void pull(Sought image, String name, boolean plainHttp);
+
+        /** Without {@code store}, only looks for a version that has the value. */
+        Secrets.Stored stage(StoredValue value, boolean store) throws IOException;
+
+        /** Shows a step to the user. The text can hold control characters from the project. */
+        void report(String step);
+    }
+
+    /** The steps that need the machine which has the project. */
+    public interface Workstation {
+        /** Checks that the cluster can share the project's writable directories. */
+        void shareDirectories(boolean create) throws IOException;
+
+        /** Builds an image, and loads it into the cluster. */
+        void build(ServiceImage image, boolean exists) throws IOException;
+    }
+
+    /**
+     * The result of a preparation.
+     *
+     * @param complete whether the cluster has all images, which only a check may lack
+     * @param notes the cluster's warnings
+     */
+    public record Result(boolean complete, List<String> notes) {}
+
+    private static final Pattern ON_LOOPBACK = Pattern.compile("(localhost|127\\.[0-9.]+|\\[::1])(:[0-9]+)?/.*");
+
+    private final Translation compose;
+    private final Mode mode;
+    private final Cluster cluster;
+    private final Workstation workstation;
+
+    /** The images that this preparation has pulled or built. */
+    private final Set<String> fetched = new HashSet<>();
+
+    /** Only a project without builds and writable directories, such as an uploaded one, may have a null workstation. */
+    public Preparation(Translation compose, Mode mode, Cluster cluster, Workstation workstation) {
+        this.compose = compose;
+        this.mode = mode;
+        this.cluster = cluster;
+        this.workstation = workstation;
+    }
+
+    public Result run() throws IOException {
+        requireVolumes();
+        if (!compose.directories().isEmpty()) {
+            workstation.shareDirectories(mode.includes(Mode.PLAN));
+        }
+        boolean complete = true;
+        // One service may use the image that another one builds.
+        for (ServiceImage image : compose.images().stream()
+                .sorted(Comparator.comparing(each -> each.build() == null))
+                .toList()) {
+            complete &= image.build() == null ? provideByPull(image) : provideByBuild(image);
+        }
+        Set<String> notes = new LinkedHashSet<>();
+        for (StoredValue value : compose.values()) {
+            Secrets.Stored stored = cluster.stage(value, mode.includes(Mode.PLAN));
+            value.storedAs(stored.version());
+            notes.addAll(stored.notes());
+        }
+        return new Result(complete, List.copyOf(notes));
+    }
+
+    private void requireVolumes() {
+        Set<String> missing = new TreeSet<>(compose.externalVolumes());
+        if (!missing.isEmpty()) {
+            Stream.of(cluster.volumes()).forEach(volume -> missing.remove(volume.name()));
+        }
+        missing.stream().findFirst().ifPresent(volume -> {
+            throw new ClusterException(
+                    ErrorCode.NOT_FOUND,
+                    "the external volume " + volume + " does not exist: create it with 'stardust volume create "
+                            + volume + "'");
+        });
+    }
+
+    /** Returns whether the cluster has the image afterwards. */
+    private boolean provideByBuild(ServiceImage image) throws IOException {
+        image.rename(cluster.withPrefix(image.name()));
+        boolean exists = cluster.seek(image.name(), false).image() != null;
+        boolean refreshes = mode.includes(image.policy().equals("build") ? Mode.DEPLOY : Mode.REBUILD);
+        if (fetched.contains(image.name()) || (exists && !refreshes)) {
+            return true;
+        }
+        String subject = "the image " + image.name() + " for " + image.service();
+        if (mode == Mode.CHECK) {
+            cluster.report("a deploy will build " + subject);
+            return false;
+        }
+        cluster.report("building " + subject);
+        workstation.build(image, exists);
+        fetched.add(image.name());
+        return true;
+    }
+
+    /** Returns whether the cluster has the image afterwards. */
+    private boolean provideByPull(ServiceImage image) {
+        Sought sought = cluster.seek(image.reference(), false);
+        if (isLoaded(sought) && !sought.image().equals(image.name())) {
+            // The translation has given that name to another reference of the project.
+            sought = cluster.seek(image.reference(), true);
+        }
+        boolean exists = chooseName(image, sought);
+        boolean refreshes = mode.includes(Mode.DEPLOY) && image.policy().equals("always") && !isLoaded(sought);
+        if (fetched.contains(image.name()) || (exists && !refreshes)) {
+            return true;
+        }
+        if (image.policy().equals("never")) {
+            throw new ClusterException(
+                    ErrorCode.NOT_FOUND,
+                    "the image " + image.reference() + " of " + image.service()
+                            + " is not in the cluster, and its pull_policy is never: add it with 'stardust load'");
+        }
+        String subject = "the image " + sought.reference() + " for " + image.service();
+        if (mode == Mode.CHECK) {
+            cluster.report("a deploy will pull " + subject);
+            return false;
+        }
+        cluster.report("pulling " + subject);
+        pull(sought, image.name());
+        fetched.add(image.name());
+        return true;
+    }
+
+    /** Gives an image its name in the cluster, and returns whether the image exists. */
+    private boolean chooseName(ServiceImage image, Sought sought) {
+        if (sought.image() != null) {
+            image.rename(sought.image());
+            return true;
+        }
+        if (cluster.seek(image.name(), false).image() == null) {
+            image.rename(cluster.withPrefix(image.name()));
+        }
+        // An image of that name from another reference is a different image.
+        return isLoaded(cluster.seek(image.name(), false));
+    }
+
+    /** A built or loaded image has no reference. */
+    private static boolean isLoaded(Sought sought) {
+        return sought.image() != null && sought.reference() == null;
+    }
+
+    /** Like Docker, accepts a registry on loopback without TLS. */
+    private void pull(Sought sought, String name) {
+        try {
+            cluster.pull(sought, name, false);
+        } catch (RuntimeException e) {
+            if (!ON_LOOPBACK.matcher(sought.reference()).matches()) {
+                throw e;
+            }
+            cluster.pull(sought, name, true);
+        }
+    }
+}
