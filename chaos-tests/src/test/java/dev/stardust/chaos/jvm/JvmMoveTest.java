@@ -1,0 +1,114 @@
+package dev.stardust.chaos.jvm;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Operator;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Moves three VMs that share a volume from node-3 to node-1. The leader is node-2, which also receives the requests. */
+class JvmMoveTest extends OnThreeHosts {
+    private static final List<String> GROUP = List.of("x", "y", "z");
+    private static final String PREFERS_HOME = "placement: {prefer: {home: 'yes'}}";
+
+    @BeforeEach
+    void startGroup() throws Exception {
+        user.out("cluster set rebalance off");
+        user.out("drain node-2");
+        user.out("node label node-1 home=no");
+        user.out("node label node-3 home=yes");
+        String vms = GROUP.stream()
+                .map(vm -> "{" + VM + "name: " + vm + ", " + PREFERS_HOME
+                        + ", volumes: [{name: data, path: /data, size: 64MiB, readOnly: true}]}")
+                .collect(Collectors.joining(", "));
+        user.with("deploy", "name: group\nvms: [" + vms + "]").ok();
+        for (String vm : GROUP) {
+            assertEquals("node-3", user.of(vm, "host"));
+            shell(vm, "echo " + vm + " >/note"); // Without a sync, only a live migration keeps the file.
+        }
+        cluster.electLeader("node-2");
+    }
+
+    private void preferTarget() throws Exception {
+        user.out("node label node-3 home=no");
+        user.out("node label node-1 home=yes");
+    }
+
+    private JsonNode post(String path, Map<String, Object> body) {
+        return cluster.client(cluster.member("node-2")).post(path, body);
+    }
+
+    private void loseLeaderDuringFirstMigration(Callable<?> request) throws Exception {
+        RaftRegistry leader = cluster.registry("node-2");
+        CompletableFuture<Void> migrating = new CompletableFuture<>();
+        leader.watch(Kind.MIGRATIONS.key(""), event -> migrating.complete(null));
+        request.call();
+        migrating.get(Operator.LIMIT_MS, TimeUnit.MILLISECONDS);
+        cluster.loseHost("node-2");
+        Picture last = Picture.of(leader.now());
+        assertTrue(
+                GROUP.stream()
+                        .anyMatch(vm -> last.isOn(vm, last.hostNamed("node-3"))
+                                && last.goingTo(vm).isEmpty()),
+                "the old leader has left work to do");
+    }
+
+    private void assertGroupArrives() throws Exception {
+        for (String vm : GROUP) {
+            user.await("/vms/" + vm, "host", "node-1");
+            user.await("/vms/" + vm, "state", "running");
+            assertEquals(vm + "\n", shell(vm, "cat /note"));
+        }
+        await("the volume has moved, and no move is pending", () -> {
+            Picture now = Picture.of(cluster.registry("node-1").now());
+            return !now.volumes().get("data").isOn(now.hostNamed("node-3"))
+                    && now.all(Kind.PENDING_MOVES).isEmpty();
+        });
+    }
+
+    @Test
+    void aNewLeaderContinuesAMigration() throws Exception {
+        loseLeaderDuringFirstMigration(() -> post("/vms/x/migrate", Map.of("to", "node-1")));
+        assertGroupArrives();
+        user.await("/events?name=x", "", "the leader resumed its move to node-1, which has finished");
+
+        user.out("stop z");
+        String back = user.out("migrate y --to node-3");
+        assertTrue(back.contains("final round") && back.contains("y runs on node-3, together with x, z: "), back);
+        assertEquals("node-3", user.of("z", "host"));
+    }
+
+    @Test
+    void aNewLeaderContinuesADrain() throws Exception {
+        loseLeaderDuringFirstMigration(() -> post("/nodes/node-3/drain", Map.of()));
+        assertGroupArrives();
+    }
+
+    @Test
+    void aNewLeaderContinuesARequestedRebalance() throws Exception {
+        preferTarget();
+        loseLeaderDuringFirstMigration(() -> post("/rebalance", Map.of()));
+        assertGroupArrives();
+        assertTrue(user.out("explain z").contains("it was migrated from node-3, for balance: "));
+    }
+
+    @Test
+    void aNewLeaderContinuesAnAutomaticRebalance() throws Exception {
+        preferTarget();
+        user.out("cluster set rebalance-after 1");
+        loseLeaderDuringFirstMigration(() -> user.out("cluster set rebalance on"));
+        assertGroupArrives();
+        assertTrue(user.out("explain z").contains("it was migrated from node-3, to rebalance the cluster: "));
+    }
+}
