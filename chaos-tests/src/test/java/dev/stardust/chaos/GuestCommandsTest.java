@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.demo.LocalCluster;
@@ -50,7 +51,7 @@ class GuestCommandsTest {
 
     @BeforeAll
     static void startVms() throws Exception {
-        nodes = new LocalCluster(folder);
+        nodes = new JvmCluster(folder).withRealGuests();
         int ports = LocalCluster.freePortBase(2);
         Member asked = nodes.add(1, ports);
         Member host = nodes.add(2, ports + 100);

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -31,7 +32,7 @@ class HostRemovalTest {
     @Test
     void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
+        try (TestCluster cluster = TestCluster.start(new JvmCluster(folder).withProcesses("node-3"), 3, 19)) {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
             cluster.run("web", nodes.member("node-2"), 32, GUEST);

@@ -1,6 +1,9 @@
 package dev.stardust.chaos;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
@@ -11,6 +14,7 @@ import java.net.URI;
 import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 
 /** Acts as the operator of a local cluster: runs commands against one node and waits for their effects. */
@@ -111,5 +115,16 @@ public record Operator(LocalCluster nodes, Member at) {
         for (ProcessTable.Found process : processes) {
             External.run(10, List.of("kill", "-" + name, Long.toString(process.pid())));
         }
+    }
+
+    /** Checks that the guest keeps running on that host and finds its memory intact. */
+    public void assertGuestRuns(String vm, String host) {
+        Path log = nodes.member(host).serialLog(vm);
+        long before = GuestLog.read(log).last().map(GuestLog.Heartbeat::n).orElse(0L);
+        LocalCluster.await(vm + " sends heartbeats on " + host, 60_000, () -> GuestLog.read(log)
+                .last()
+                .filter(beat -> beat.n() > before + 1)
+                .isPresent());
+        assertEquals(0, GuestLog.read(log).last().orElseThrow().errors());
     }
 }

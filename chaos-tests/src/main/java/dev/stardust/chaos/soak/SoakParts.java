@@ -31,7 +31,7 @@ final class SoakParts {
             new TestGroup("lab", "chaos\\.lab\\..*"),
             new TestGroup("demo", "chaos\\.Demo.*"),
             new TestGroup("hosts", "chaos\\.(Chaos|FiveHosts|HostRemoval|MigrationKill|SecureCluster|Up)Test"),
-            new TestGroup("upkeep", "chaos\\.(CpuRebalance|DrainFault|RolloutFault|Upkeep)Test"),
+            new TestGroup("upkeep", "chaos\\.(CpuRebalance|DrainFault|RolloutFault|Upkeep.*)Test"),
             new TestGroup("operations", "chaos\\.(LongMigration|OperationPairs)Test"),
             new TestGroup("buckets", "chaos\\.s3\\..*"),
             new TestGroup("storage", "chaos\\.(store|tier|web|simulation)\\..*"),

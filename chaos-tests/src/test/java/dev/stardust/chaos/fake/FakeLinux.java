@@ -2,7 +2,7 @@ package dev.stardust.chaos.fake;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
-import dev.stardust.vm.agent.FakeAgent;
+import dev.stardust.vm.agent.FakeLinuxAgent;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -19,12 +19,12 @@ public final class FakeLinux implements FakeVm.Guest {
     private static final int NOT_FOUND = 127;
 
     private final FakeVm vm;
-    private final FakeAgent agent;
+    private final FakeLinuxAgent agent;
     private GuestState state;
     private FakeFiles files;
     private Script shutdown;
 
-    FakeLinux(FakeVm vm, FakeAgent agent) {
+    FakeLinux(FakeVm vm, FakeLinuxAgent agent) {
         this.vm = vm;
         this.agent = agent;
     }

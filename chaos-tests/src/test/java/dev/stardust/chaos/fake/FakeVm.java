@@ -20,7 +20,7 @@ import dev.stardust.hypervisor.platform.SerialLog;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.ops.member.FileWork;
-import dev.stardust.vm.agent.FakeAgent;
+import dev.stardust.vm.agent.FakeLinuxAgent;
 import dev.stardust.vm.guest.AgentConnector;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -71,7 +71,8 @@ public final class FakeVm implements ExtensibleMachine {
             log = resources.add(new SerialLog(spec.serialLog()));
             guest = hasAgent
                     ? new FakeLinux(
-                            this, resources.add(new FakeAgent(spec.serialLog().resolveSibling(AgentConnector.PORT))))
+                            this,
+                            resources.add(new FakeLinuxAgent(spec.serialLog().resolveSibling(AgentConnector.PORT))))
                     : new FakeTestGuest(this);
         } catch (IOException | RuntimeException e) {
             resources.closeAfter(e);

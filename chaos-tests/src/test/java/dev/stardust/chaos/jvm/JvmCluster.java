@@ -1,7 +1,7 @@
 package dev.stardust.chaos.jvm;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.cluster.registry.Leadership;
@@ -169,14 +169,16 @@ public final class JvmCluster extends LocalCluster {
                         == members().size());
     }
 
-    /** Imports the image {@link #LINUX}, whose main command sleeps, and a kernel that only fake guests can boot. */
+    /** Imports the empty image {@link #LINUX} and a kernel, which only fake guests can boot. */
     public void importLinux() throws Exception {
         Path kernel = Files.copy(TestGuestFile.extract(folder()), folder().resolve("vmlinux"));
         Files.writeString(kernel, "Linux version 6.1.0-fake (test)", StandardOpenOption.APPEND);
         operator().out("kernel import " + kernel);
-        operator()
-                .out("image import --name " + LINUX + " "
-                        + ContainerArchive.write(folder().resolve("app.tar"), "{\"Cmd\": [\"sleep\", \"9999\"]}"));
+        Path root = folder().resolve("app");
+        Files.writeString(Files.createDirectories(root.resolve("etc")).resolve("os-release"), "ID=fake\n");
+        String disk = folder().resolve("app.ext4").toString();
+        External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", root.toString(), disk, "4M"));
+        operator().out("image import --boot --init agent --name " + LINUX + " " + disk);
     }
 
     /** Returns an operator at the first node that runs in this JVM. */

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -30,9 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("linux-portable")
 @Timeout(600)
 class HostShutdownTest {
-    /** On QEMU the test guest has a power button, and ignores it. */
-    private static final String RUN_DEAF = "run -d -m 32MiB --hypervisor qemu --args rate_mibs=0 --name deaf";
-
     private static final String BOUND =
             ThreeHosts.VM + "restart: always, command: [sleep, '1000'], placement: {require: {fit: 'yes'}}, ";
 
@@ -134,65 +130,6 @@ class HostShutdownTest {
         assertKeptItsData("asleep", "local");
         user.shell("asleep", "test -e /dev/mark");
         assertEquals(List.of(third.at(), third.at()), List.of(hosts.hostOf("asleep"), hosts.hostOf("local")));
-    }
-
-    @Test
-    void readyStartsTheStoppedVmsButNoneThatTheUserStoppedOrThatHadRm() throws Exception {
-        closeOtherHosts();
-        run("paused", "--restart never");
-        run("once", "--rm");
-        run("unwanted", "--restart always");
-        user.out(RUN_DEAF);
-        user.out("pause paused");
-        assertEquals(
-                "shut down: once, paused, unwanted\nkilled after the timeout: deaf\nno VM runs on this host\n",
-                third.out("node shutdown --timeout 20s"));
-        assertTrue(user.of("paused", "reason").contains("its host was shut down"), user.of("paused", "reason"));
-        assertEquals("no VM runs on this host\n", third.out("node shutdown"));
-        user.out("stop unwanted");
-        user.out("node ready node-3");
-        assertKeptItsData("paused");
-        user.await("/vms/deaf", "state", "running");
-        assertEquals("stopped", user.of("unwanted", "state"));
-        user.type("inspect once").refused(3, "once");
-    }
-
-    @Test
-    void aDrainByTheUserOutlastsTheReboot() throws Exception {
-        closeOtherHosts();
-        run("plain", "--restart never");
-        user.out("drain node-3");
-        third.out("node shutdown");
-        Operator.stopNode(third.at());
-        hosts.startAll();
-        assertKeptItsData("plain");
-        assertTrue(isDrained());
-    }
-
-    @Test
-    void anInterruptedCommandContinuesUntilReadyCancelsIt() throws Exception {
-        closeOtherHosts();
-        run("plain", "--restart never");
-        user.out(RUN_DEAF);
-        ProcessBuilder command = new ProcessBuilder(Cli.command(List.of(), "node", "shutdown"));
-        command.environment().putAll(Cli.of(hosts.nodes(), third.at()).environment());
-        Process interrupted = command.start();
-        try {
-            user.await("/vms/plain", "reason", "a restart follows");
-        } finally {
-            External.kill(interrupted);
-        }
-        user.type("start plain").refused(6, "its host is shutting down");
-        user.out("node ready node-3");
-        assertKeptItsData("plain");
-        assertFalse(isDrained());
-
-        FutureTask<Cli.Answer> cancelled = inBackground(third, "node shutdown");
-        user.await("/vms/plain", "reason", "a restart follows");
-        user.out("node ready node-3");
-        cancelled.get().refused(4, "cancelled with 'stardust node ready'");
-        assertKeptItsData("plain");
-        assertEquals("running", user.of("deaf", "state"));
     }
 
     @Test

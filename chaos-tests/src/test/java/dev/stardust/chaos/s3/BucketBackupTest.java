@@ -90,10 +90,10 @@ class BucketBackupTest {
             old.out("volume export data " + directory.resolve("before"));
         }
         List<Path> objects = BucketCluster.objects(prefix);
-        try (BucketCluster small = new BucketCluster(directory.resolve("small"), 1, List.of("--memory-mib", "16"))) {
+        try (BucketCluster small = BucketCluster.inJvm(directory.resolve("small"), 16)) {
             assertRefused("cannot place web", small.operator.type("cluster restore --dry-run --from " + url));
         }
-        try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1)) {
+        try (BucketCluster fresh = BucketCluster.inJvm(directory.resolve("new"), 4096)) {
             fresh.operator
                     .type("cluster restore --from " + S3Server.shared().url("empty"))
                     .refused(3, "has no backups");
@@ -191,7 +191,7 @@ class BucketBackupTest {
         ContainerRequirements.assumeContainers();
         String url = S3Server.shared().url(prefix);
         Path secret = Files.writeString(directory.resolve("secret"), "hush");
-        try (BucketCluster cluster = new BucketCluster(directory.resolve("one"), 1)) {
+        try (BucketCluster cluster = BucketCluster.inJvm(directory.resolve("one"), 4096)) {
             cluster.out("image import --name app " + DaxImage.write(directory, 1));
             cluster.out(
                     "run -d --name db --runtime container --net none -m 32MiB --restart on-failure --durability replicated --secret k="

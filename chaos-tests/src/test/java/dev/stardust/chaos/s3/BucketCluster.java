@@ -3,6 +3,7 @@ package dev.stardust.chaos.s3;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -36,9 +37,12 @@ final class BucketCluster implements AutoCloseable {
         this(new LocalCluster(Files.createDirectories(directory)), hosts, variables);
     }
 
-    /** Starts nodes with these options in place of the usual ones. */
-    BucketCluster(Path directory, int hosts, List<String> options) throws IOException {
-        this(new LocalCluster(Files.createDirectories(directory), options), hosts);
+    /** Starts one node in this JVM, with real guests. */
+    static BucketCluster inJvm(Path directory, int memoryMib) throws IOException {
+        return new BucketCluster(
+                new JvmCluster(Files.createDirectories(directory), List.of("--memory-mib", Integer.toString(memoryMib)))
+                        .withRealGuests(),
+                1);
     }
 
     private BucketCluster(LocalCluster nodes, int hosts, String... variables) throws IOException {

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
@@ -49,12 +50,12 @@ class ZonedClusterTest {
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     private static Path directory;
 
-    private static LocalCluster nodes;
+    private static JvmCluster nodes;
     private static Operator operator;
 
     @BeforeAll
     static void start() throws Exception {
-        nodes = new LocalCluster(directory);
+        nodes = new JvmCluster(directory).withProcesses("node-4");
         int ports = LocalCluster.freePortBase(ZONES.size());
         for (int n = 1; n <= ZONES.size(); n++) {
             nodes.add(n, ports);
@@ -129,7 +130,7 @@ class ZonedClusterTest {
         await("the guest continues", () -> lastHeartbeat("web") > beat);
         assertEquals(workers, workersOf(host));
         assertEquals("1", operator.of("web", "epoch"));
-        assertEquals(0, host.metric("lease_losses_total"));
+        assertEquals(0, total("lease_losses_total"));
         operator.awaitFailoverReady("web");
     }
 
@@ -226,12 +227,13 @@ class ZonedClusterTest {
     @Order(9)
     void clusterWorksWithoutItsLeaderAndCheckReportsThatHost() throws Exception {
         awaitVoterInEachZone();
-        String leader = operator.get("/cluster").path("leader").asText();
+        String leader = "node-4";
+        nodes.electLeader(leader);
         operator.out("cluster set lease 7");
-        Operator old = operator;
-        await("the leader has a short lease", () -> old.at(leader).metric("lease_remaining_seconds") <= 7);
+
+        await("the leader has a short lease", () -> operator.at(leader).metric("lease_remaining_seconds") <= 7);
         LocalCluster.killHost(nodes.member(leader));
-        operator = operator.at(leader.equals("node-4") ? "node-3" : "node-4");
+
         operator.await("/cluster", "alive", "3");
 
         importImage("late");

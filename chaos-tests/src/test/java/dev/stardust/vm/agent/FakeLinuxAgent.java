@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The guest's side of the agent protocol (docs/internals/formats-agent.md), for {@link FakeLinux}. */
-public final class FakeAgent implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(FakeAgent.class);
+public final class FakeLinuxAgent implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(FakeLinuxAgent.class);
     private static final int SHUT_DOWN = 2;
     private static final int FREEZE = 4;
     private static final int START_WORKLOAD = 8;
@@ -57,7 +57,7 @@ public final class FakeAgent implements AutoCloseable {
         }
     }
 
-    public FakeAgent(Path socket) throws IOException {
+    public FakeLinuxAgent(Path socket) throws IOException {
         this.socket = socket;
         listener.bind(UnixDomainSocketAddress.of(socket));
         Background.shared().run("fake-agent", this::receive);
