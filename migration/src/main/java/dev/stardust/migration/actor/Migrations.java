@@ -279,7 +279,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         Run run = runs.get(m.vm());
         if (run == null || !run.source) {
             String why = run == null
-                    ? "VM " + m.vm() + " is not being migrated"
+                    ? notMigrating(m.vm())
                     : "too late to cancel the migration: VM " + m.vm()
                             + " has already moved. After --post-copy, it needs its previous host for as long as 'stardust ps' shows an operation";
             m.replyTo().tell(new Answer(ErrorCode.CONFLICT, why));
@@ -287,6 +287,14 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         }
         m.replyTo().tell(new Answer(null, ""));
         return feed(run, new Event.Cancel(CANCELLED));
+    }
+
+    /**
+     * Returns the refusal of a {@link Cancel} for a VM without a migration. Other nodes compare this text, so it must not
+     * change. Internal: not part of the supported API.
+     */
+    public static String notMigrating(String vm) {
+        return "VM " + vm + " is not being migrated";
     }
 
     private static Answer alreadyMigrating(String vm) {

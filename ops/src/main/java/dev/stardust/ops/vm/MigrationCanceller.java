@@ -29,6 +29,9 @@ final class MigrationCanceller {
     private final String vm;
     private final Retry retry = RetryPolicy.POLL.within(LIMIT).start();
 
+    /** The host from which the VM was last seen leaving; null if none. */
+    private String source;
+
     private MigrationCanceller(Catalog catalog, Hosts actors, HostDesk hostDesk, String vm) {
         this.catalog = catalog;
         this.actors = actors;
@@ -67,16 +70,26 @@ final class MigrationCanceller {
                     "VM " + vm + " is still migrating: the migration could not be cancelled within " + LIMIT.toSeconds()
                             + " s. Check both hosts with 'stardust node ls', then try again");
         }
+        if (picture.goingTo(vm).filter(target -> !target.equals(host)).isPresent()) {
+            source = host;
+        }
         if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
-            return MoveExecutor.cancelPending(catalog, vm)
-                    .thenCompose(deleted -> catalog.change(
-                            "cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm)))
+            return catalog.change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
                     .thenCompose(cancelled -> poll());
         }
         if (late || !(inTransit || scheduled)) {
-            return CompletableFuture.completedStage(null);
+            // If the VM has moved after all, the VMs that share its volumes must follow it.
+            return host.equals(source) ? cancelLaterSteps() : CompletableFuture.completedStage(null);
         }
         return cancel(picture, host).thenCompose(sent -> retry.later(this::poll, this::poll));
+    }
+
+    /** Polls again after a deletion, because the leader may already have repeated the cancelled step. */
+    private CompletionStage<Void> cancelLaterSteps() {
+        source = null;
+        return MoveExecutor.cancelPending(catalog, vm)
+                .exceptionally(noMajority -> false)
+                .thenCompose(deleted -> deleted ? poll() : CompletableFuture.completedStage(null));
     }
 
     /** The response does not matter: the next poll shows the result. An old node cannot cancel, but may finish. */
@@ -84,9 +97,6 @@ final class MigrationCanceller {
         if (!picture.isUpgraded(host)) {
             return CompletableFuture.completedStage(null);
         }
-        return MoveExecutor.cancelPending(catalog, vm)
-                .exceptionally(noMajority -> null)
-                .thenCompose(deleted -> MigrationClient.requestCancel(actors, host, vm))
-                .exceptionally(unanswered -> null);
+        return MigrationClient.requestCancel(actors, host, vm).exceptionally(unanswered -> null);
     }
 }

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.member.Identity;
@@ -45,6 +46,17 @@ public record MigrationService(
         Catalog catalog = this.catalog.get();
         Hosts actors = this.actors.get();
         HostDesk hostDesk = this.hostDesk.get();
+        return MoveExecutor.cancel(catalog, vm, () -> cancelStep(catalog, actors, hostDesk, vm))
+                .thenApply(cancelled -> {
+                    if (!cancelled) {
+                        throw new ClusterException(ErrorCode.CONFLICT, Migrations.notMigrating(vm));
+                    }
+                    return new Named(vm);
+                });
+    }
+
+    /** Returns false if no step runs. */
+    private static CompletionStage<Boolean> cancelStep(Catalog catalog, Hosts actors, HostDesk hostDesk, String vm) {
         return catalog.current().thenCompose(picture -> {
             picture.placed(vm);
             List<String> group = MovePlan.sharingVolumes(picture, vm);
@@ -56,15 +68,8 @@ public record MigrationService(
                     .findFirst()
                     .orElse(vm);
             refuseRelocation(picture, moving);
-            CompletionStage<Void> laterSteps =
-                    copy.isPresent() || picture.goingTo(moving).isPresent()
-                            ? MoveExecutor.cancelPending(catalog, vm)
-                            : CompletableFuture.completedStage(null);
-            return laterSteps
-                    .thenCompose(deleted -> copy.map(reservation -> cancelCopy(catalog, reservation))
-                            .orElseGet(() -> cancelMove(catalog, actors, hostDesk, picture, moving)
-                                    .thenAccept(stays -> {})))
-                    .thenApply(cancelled -> new Named(vm));
+            return copy.map(reservation -> cancelCopy(catalog, reservation).thenApply(cancelled -> true))
+                    .orElseGet(() -> cancelMove(catalog, actors, hostDesk, picture, moving));
         });
     }
 
@@ -78,7 +83,7 @@ public record MigrationService(
         });
     }
 
-    private static CompletionStage<Named> cancelMove(
+    private static CompletionStage<Boolean> cancelMove(
             Catalog catalog, Hosts actors, HostDesk hostDesk, Picture picture, String vm) {
         String source = picture.placed(vm).host();
         picture.requireUpgraded();
@@ -90,6 +95,14 @@ public record MigrationService(
                     .thenCompose(released -> awaitCancelled(catalog, vm, source, MigrationClient.PATIENCE.start()));
         }
         return MigrationClient.requestCancel(actors, source, vm).thenCompose(answer -> {
+            if (Migrations.notMigrating(vm).equals(answer.message())) {
+                if (picture.goingTo(vm).isPresent()) {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "cannot cancel the migration of VM " + vm + ": it is just starting or ending. Try again");
+                }
+                return CompletableFuture.completedStage(false);
+            }
             if (answer.code() != null) {
                 throw new ClusterException(answer.code(), answer.message());
             }
@@ -111,7 +124,7 @@ public record MigrationService(
         }
     }
 
-    private static CompletionStage<Named> awaitCancelled(Catalog catalog, String vm, String source, Retry retry) {
+    private static CompletionStage<Boolean> awaitCancelled(Catalog catalog, String vm, String source, Retry retry) {
         return catalog.current().thenCompose(picture -> {
             if (!picture.placed(vm).host().equals(source)) {
                 throw new ClusterException(
@@ -119,7 +132,7 @@ public record MigrationService(
             }
 
             return picture.goingTo(vm).isEmpty()
-                    ? CompletableFuture.completedStage(new Named(vm))
+                    ? CompletableFuture.completedStage(true)
                     : retry.later(() -> awaitCancelled(catalog, vm, source, retry), () -> {
                         throw new ClusterException(
                                 ErrorCode.TIMEOUT,

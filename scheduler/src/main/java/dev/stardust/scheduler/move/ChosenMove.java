@@ -56,8 +56,12 @@ public record ChosenMove(List<String> vms, String source, String target, Mode mo
 
     /** Returns the error for a move whose VM has left the source in another way. */
     public ClusterException superseded() {
+        return superseded(vm());
+    }
+
+    static ClusterException superseded(String vm) {
         return new ClusterException(
                 ErrorCode.CONFLICT,
-                "cannot move VM " + vm() + ": another request has moved or removed it. See 'stardust ps'");
+                "cannot move VM " + vm + ": another request has moved or removed it. See 'stardust ps'");
     }
 }

@@ -2,6 +2,8 @@ package dev.stardust.scheduler.move;
 
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.RetryPolicy;
@@ -150,7 +152,7 @@ public final class MoveExecutor {
         Map<String, Op> entries = new TreeMap<>();
         for (ChosenMove move : moves) {
             String name = stores ? PendingMove.nameOf(job, runs.size()) : null;
-            PendingMove entry = new PendingMove(move, owner);
+            PendingMove entry = PendingMove.of(picture, move, owner);
             runs.add(new MoveRun(this, catalog, hosts, name, entry, listener));
             if (stores) {
                 entries.put(name, entry.put(name));
@@ -241,15 +243,38 @@ public final class MoveExecutor {
                 .collect(Collectors.toSet());
     }
 
-    /** Deletes the stored moves of a VM. Call it before cancelling their current step, which the leader could otherwise repeat. */
-    public static CompletionStage<Void> cancelPending(Catalog catalog, String vm) {
+    /**
+     * Cancels the running step and the stored moves of a VM, and returns whether there were any. If the step cannot be
+     * cancelled, the move continues, so that VMs that share a volume stay together.
+     *
+     * @param cancelStep cancels the running step, and returns false if none runs
+     */
+    public static CompletionStage<Boolean> cancel(
+            Catalog catalog, String vm, Supplier<CompletionStage<Boolean>> cancelStep) {
+        return cancelStep.get().thenCompose(cancelled -> cancelPending(catalog, vm)
+                .thenCompose(deleted -> {
+                    if (!deleted) {
+                        return CompletableFuture.completedStage(cancelled);
+                    }
+                    // The owner may have started another step before the deletion.
+                    return cancelStep.get().thenApply(again -> true).exceptionally(failure -> {
+                        throw new ClusterException(
+                                Causes.of(failure) instanceof ClusterException e ? e.code() : ErrorCode.INTERNAL,
+                                Causes.text(failure) + ". The remaining steps were cancelled. To finish the move, run"
+                                        + " 'stardust migrate VM' for a VM that 'stardust ps' still shows on the source");
+                    });
+                }));
+    }
+
+    /** Deletes the stored moves of a VM, and returns whether there were any. A running step continues. */
+    public static CompletionStage<Boolean> cancelPending(Catalog catalog, String vm) {
         List<Op> deletions = PendingMove.all(catalog.now()).entrySet().stream()
                 .filter(entry -> entry.getValue().move().vms().contains(vm))
                 .map(entry -> Kind.PENDING_MOVES.delete(entry.getKey()))
                 .toList();
         return deletions.isEmpty()
-                ? CompletableFuture.completedStage(null)
-                : catalog.change("cancelling the move of VM " + vm, now -> new Change<>(List.of(), deletions, null));
+                ? CompletableFuture.completedStage(false)
+                : catalog.change("cancelling the move of VM " + vm, now -> new Change<>(List.of(), deletions, true));
     }
 
     /** Whether this executor's moves now belong to another leader. */

@@ -27,7 +27,7 @@ final class MoveRun {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ChosenMove move;
-    private final PendingMove.Owner owner;
+    private final PendingMove entry;
     private final MoveExecutor.Listener listener;
     private final Retry retry = SAME_STEP.start();
 
@@ -52,7 +52,7 @@ final class MoveRun {
         this.hosts = hosts;
         this.name = name;
         this.move = entry.move();
-        this.owner = entry.owner();
+        this.entry = entry;
         this.listener = listener;
     }
 
@@ -77,7 +77,8 @@ final class MoveRun {
     private CompletionStage<Void> run(Supplier<CompletionStage<Void>> first) {
         CompletionStage<Void> moved = attempt(first).exceptionallyCompose(this::explainRemainder);
         return moved.exceptionally(failure -> null)
-                .thenCompose(ended -> name == null || executor.isDeposed() ? moved : executor.delete(name, owner))
+                .thenCompose(
+                        ended -> name == null || executor.isDeposed() ? moved : executor.delete(name, entry.owner()))
                 .thenCompose(deleted -> moved);
     }
 
@@ -102,13 +103,13 @@ final class MoveRun {
     /** Returns why this executor must start no further step. */
     private Optional<ClusterException> obstacle(Picture picture) {
         PendingMove.Owner current = name == null
-                ? owner
+                ? entry.owner()
                 : PendingMove.find(picture, name).map(PendingMove::owner).orElse(null);
         if (current == null) {
             return Optional.of(
                     new ClusterException(ErrorCode.REFUSED, "the move of VM " + move.vm() + " was cancelled"));
         }
-        return current.equals(owner) && !executor.isDeposed()
+        return current.equals(entry.owner()) && !executor.isDeposed()
                 ? Optional.empty()
                 : Optional.of(
                         new ClusterException(
@@ -151,6 +152,11 @@ final class MoveRun {
         if (obstacle.isPresent()) {
             throw obstacle.get();
         }
+        Optional<String> changed = entry.changedVm(picture);
+        if (changed.isPresent()) { // The whole move ends, because moving only the others would split the group.
+            unattended = false;
+            throw ChosenMove.superseded(changed.get());
+        }
         String vm = left.get(0);
         picture.requireAlive(vm);
         if (move.mode().isLiveOnly()) {
@@ -171,6 +177,8 @@ final class MoveRun {
 
     private CompletionStage<Void> follow(MoveStep.Transfer step) {
         unconfirmed = null;
+        // A step that has started may interrupt the VMs, and a user has asked for that only once.
+        unattended &= move.mode() == ChosenMove.Mode.AUTO_REBALANCE;
         return executor.follow(step, progress -> listener.progress(step, progress))
                 .thenAccept(result -> {
                     listener.finished(step, result);
@@ -184,7 +192,11 @@ final class MoveRun {
         Picture picture = catalog.now();
         List<String> moved = move.vmsOn(picture, move.target());
         Optional<String> next = move.vmsOn(picture, move.source()).stream().findFirst();
-        if (moved.isEmpty() || next.isEmpty()) {
+        boolean takenOver = name != null
+                && PendingMove.find(picture, name)
+                        .filter(stored -> !stored.owner().equals(entry.owner()))
+                        .isPresent();
+        if (moved.isEmpty() || next.isEmpty() || takenOver) {
             return CompletableFuture.failedStage(failure);
         }
         return CompletableFuture.failedStage(new ClusterException(

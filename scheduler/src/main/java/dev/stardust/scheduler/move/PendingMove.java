@@ -16,8 +16,17 @@ import java.util.TreeMap;
 /**
  * The value of {@code pending-moves/JOB/POSITION}: a move that the leader continues if its owner is gone. The moves of
  * one job run in the order of their keys.
+ *
+ * @param origins by name, the VMs that were on the source when the move was chosen
  */
-record PendingMove(ChosenMove move, Owner owner) {
+record PendingMove(ChosenMove move, Map<String, Origin> origins, Owner owner) {
+    /** Identifies a VM and its placement. The id is null if the VM has none. */
+    record Origin(String id, long epoch) {
+        static Origin of(Picture picture, String vm) {
+            return new Origin(picture.idOf(vm), picture.placed(vm).epoch());
+        }
+    }
+
     /**
      * The executor that runs a move.
      *
@@ -28,6 +37,19 @@ record PendingMove(ChosenMove move, Owner owner) {
         boolean isLiveNode(Picture picture) {
             return host != null && picture.find(Kind.ALIVE, host).equals(Optional.of(id));
         }
+    }
+
+    static PendingMove of(Picture picture, ChosenMove move, Owner owner) {
+        Map<String, Origin> origins = new TreeMap<>();
+        move.vmsOn(picture, move.source()).forEach(vm -> origins.put(vm, Origin.of(picture, vm)));
+        return new PendingMove(move, origins, owner);
+    }
+
+    /** Returns a VM on the source that was recreated, or has moved back, since the move was chosen. */
+    Optional<String> changedVm(Picture picture) {
+        return move.vmsOn(picture, move.source()).stream()
+                .filter(vm -> origins.containsKey(vm) && !origins.get(vm).equals(Origin.of(picture, vm)))
+                .findFirst();
     }
 
     static String nameOf(String job, int position) {
@@ -69,7 +91,7 @@ record PendingMove(ChosenMove move, Owner owner) {
         Map<String, PendingMove> taken = all(picture);
         taken.keySet().removeIf(name -> !jobOf(name).equals(job));
         taken.values().removeIf(entry -> entry.owner().isLiveNode(picture));
-        taken.replaceAll((name, entry) -> new PendingMove(entry.move(), leader));
+        taken.replaceAll((name, entry) -> new PendingMove(entry.move(), entry.origins(), leader));
         List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
         List<Op> then = new ArrayList<>();
         taken.forEach((name, entry) -> {

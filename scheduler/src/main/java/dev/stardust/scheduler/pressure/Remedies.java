@@ -2,6 +2,8 @@ package dev.stardust.scheduler.pressure;
 
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.move.MoveStep;
 import dev.stardust.vm.actor.GcRequest;
@@ -64,6 +66,10 @@ record Remedies(PressureHost host) {
 
     private CompletionStage<?> move(String vm) {
         Picture picture = host.catalog().now();
+        if (!picture.isOn(vm, host.id())) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "cannot migrate VM " + vm + ": it has already left this host");
+        }
         String why = "because " + picture.hostName(host.id()) + " was short of memory";
         return new Balance(host.desk()).otherHost(picture, vm).thenCompose(target -> {
             return host.leader()

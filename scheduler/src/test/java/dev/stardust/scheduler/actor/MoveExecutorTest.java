@@ -22,11 +22,14 @@ import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -178,6 +181,26 @@ class MoveExecutorTest {
     }
 
     @Test
+    void aMoveCanBeCancelledBetweenTwoSteps() {
+        cluster.arrive(hangAt("copy [data]", () -> migrate("x", Mode.MIGRATE)));
+        elect(Kind.ALIVE.delete("c"));
+        assertTrue(await(MoveExecutor.cancel(cluster.catalog, "x", () -> CompletableFuture.completedStage(false))));
+        assertFalse(await(MoveExecutor.cancel(cluster.catalog, "x", () -> CompletableFuture.completedStage(false))));
+        await(cluster.onLeader().resumeAbandoned());
+        assertEndedWithOnTarget();
+    }
+
+    @Test
+    void aRefusedCancelLetsTheGroupFinish() {
+        CompletionStage<Boolean> refusal =
+                CompletableFuture.failedStage(new ClusterException(ErrorCode.CONFLICT, "too late"));
+        afterStep = () -> assertThrows(
+                CompletionException.class, () -> await(MoveExecutor.cancel(cluster.catalog, "x", () -> refusal)));
+        await(migrate("x", Mode.MIGRATE));
+        assertEndedWithOnTarget("x", "y");
+    }
+
+    @Test
     void theLeaderTakesOverOnlyFromADeadNodeAndWaitsForTheRunningStep() {
         MoveStep.Transfer running =
                 hangAt("migrate p", () -> runAll(cluster.onNode("c"), Mode.REBALANCE, "q", "p", "x"));
@@ -238,6 +261,50 @@ class MoveExecutorTest {
     }
 
     @Test
+    void theLeaderLeavesARecreatedVmAlone() {
+        hangAt("migrate p", () -> runAll(cluster.onNode("c"), Mode.REBALANCE, "p", "q"));
+        VmEntry q = now().vms().get("q");
+        elect(
+                Kind.ALIVE.delete("c"),
+                Kind.BOOKINGS.delete("p"),
+                Kind.VMS.put("q", q.with(q.spec().withId("new"))));
+        await(cluster.onLeader().resumeAbandoned());
+        assertEndedWithOnTarget("p");
+    }
+
+    @Test
+    void theLeaderLeavesAGroupAloneWhoseVmWasMovedBack() {
+        hangAt("migrate y", () -> migrate("x", Mode.MIGRATE));
+        elect(Kind.ALIVE.delete("c"), Kind.BOOKINGS.delete("y"), Kind.PLACEMENTS.put("x", new Placement("a", 3)));
+        await(cluster.onLeader().resumeAbandoned());
+        assertEquals(List.of(), cluster.log);
+        assertEndedWithOnTarget();
+    }
+
+    @Test
+    void aUsersMoveEndsWhenTheLeadersOwnStepFails() {
+        hangAt("migrate y", () -> migrate("x", Mode.MIGRATE));
+        elect(Kind.ALIVE.delete("c"), Kind.BOOKINGS.delete("y"));
+        cluster.results.put("migrate y", Result.ABORTED);
+        await(cluster.onLeader().resumeAbandoned());
+        assertEquals(List.of("migrate y"), cluster.log);
+        assertEndedWithOnTarget("x");
+    }
+
+    @Test
+    void theUserIsNotAskedToFinishAMoveThatTheLeaderContinues() {
+        cluster.results.put("migrate y", Result.HANGS);
+        afterStep = () -> {
+            if (finished.contains("x")) {
+                cluster.write(Kind.ALIVE.delete("c"));
+                cluster.onLeader().resumeAbandoned();
+            }
+        };
+        String message = failedMigration().getMessage();
+        assertTrue(message.endsWith("the leader continues the move. See 'stardust ps'"), message);
+    }
+
+    @Test
     void nothingIsStoredForOneStepOrBesideAnOlderNode() {
         afterStep = () -> assertEquals(Map.of(), now().all(Kind.PENDING_MOVES));
         await(migrate("p", Mode.MIGRATE));
@@ -255,7 +322,7 @@ class MoveExecutorTest {
                         """
                 {"move":{"vms":["x","y"],"source":"a","target":"b","mode":"MIGRATE",\
                 "terms":{"downtimeMs":0,"timeoutS":0,"mibPerSecond":7,"postCopy":false}},\
-                "owner":{"host":"c","id":"boot"}}"""),
+                "origins":{"x":{"epoch":1},"y":{"epoch":1}},"owner":{"host":"c","id":"boot"}}"""),
                 List.copyOf(now().all(Kind.PENDING_MOVES).values()));
         assertFalse(Roots.mayNameChunks("pending-moves/job/0000"));
     }
