@@ -107,7 +107,7 @@ export function DeployForm(props: { text: string; file: string; options?: string
         run: async (_, progress) => {
           const { text = "", notes = [] } = await prepare(project, params.name, progress);
           setSource({ text, file: "deployment.yaml", notes });
-          return "The editor has its deployment file.";
+          return "The editor has its deployment file. Any image with pull_policy: always was pulled again.";
         },
       },
       {},
