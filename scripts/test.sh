@@ -37,6 +37,7 @@ run_tests() { # test or soak, arguments
   rm -f "$STAGES"
   stage "building"
   timed "build" build build_tests
+  maven+=(-Denforcer.skip -Dexec.skip -Dmaven.main.skip -Dmaven.resources.skip -Dmdep.skip) # The build has done these.
   place_vmm_tests
   rm -rf "$root"/*/target/surefire-reports
   local status=0

@@ -1,6 +1,5 @@
 package dev.stardust.chaos.soak;
 
-import dev.stardust.ops.demo.GuestLog;
 import static dev.stardust.chaos.ToolException.require;
 import static dev.stardust.chaos.soak.KvmCluster.FIRST;
 import static dev.stardust.chaos.soak.KvmCluster.LIMIT;
@@ -10,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.chaos.soak.KvmCluster.Layout;
+import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,7 +35,7 @@ final class KvmSteps {
             // Steps that need the second node come last, so that the others run without it.
             new Step("migrate", KvmSteps::migrate),
             new Step("vcpus", KvmSteps::vcpus),
-new Step("persistent", KvmSteps::persistent),
+            new Step("persistent", KvmSteps::persistent),
             new Step("hotplug", KvmSteps::hotplug),
             new Step("density", KvmSteps::density),
             new Step("network", NetworkWalk::run, Layout.PAIR_WITH_TLS),
@@ -161,38 +161,42 @@ new Step("persistent", KvmSteps::persistent),
     }
 
     /** The state of 32 vCPUs needs several chunks. Linux would take too long to start them on the lab's one CPU. */
-private static void vcpus(KvmCluster cluster) throws IOException, InterruptedException {
-cluster.cli("run --name wide --host " + FIRST + " --cpus 32 --memory 32MiB --args", "ws_mib=1 rate_mibs=0 hb_ms=500");
-awaitHeartbeats(cluster, "wide");
-cluster.cli("pack wide -o wide.smolmachine");
-cluster.cli("rm --force wide");
-cluster.cli("run --name copy --host " + FIRST + " wide.smolmachine");
-require(awaitHeartbeats(cluster, "copy") > 1, "the guest of the bundle has booted");
-cluster.cli("sleep copy");
-cluster.addSecondNode();
-for (String command : List.of("wake copy", "migrate copy --to " + SECOND)) {
-cluster.cli(command);
-require(awaitHeartbeats(cluster, "copy") > 1, "the guest has booted after '" + command + "'");
-}
-expect(SECOND, cluster.inspect("copy").path("host").asText());
-expect("32", cluster.inspect("copy").findPath("cpus").asText());
-requireConfinedOnKvm(cluster, "copy");
-}
+    private static void vcpus(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.cli(
+                "run --name wide --host " + FIRST + " --cpus 32 --memory 32MiB --args",
+                "ws_mib=1 rate_mibs=0 hb_ms=500");
+        awaitHeartbeats(cluster, "wide");
+        cluster.cli("pack wide -o wide.smolmachine");
+        cluster.cli("rm --force wide");
+        cluster.cli("run --name copy --host " + FIRST + " wide.smolmachine");
+        require(awaitHeartbeats(cluster, "copy") > 1, "the guest of the bundle has booted");
+        cluster.cli("sleep copy");
+        cluster.addSecondNode();
+        for (String command : List.of("wake copy", "migrate copy --to " + SECOND)) {
+            cluster.cli(command);
+            require(awaitHeartbeats(cluster, "copy") > 1, "the guest has booted after '" + command + "'");
+        }
+        expect(SECOND, cluster.inspect("copy").path("host").asText());
+        expect("32", cluster.inspect("copy").findPath("cpus").asText());
+        requireConfinedOnKvm(cluster, "copy");
+    }
 
-/** Waits for new heartbeats of the test guest, and returns the lowest number in its log. A boot restarts the numbers. */
-private static long awaitHeartbeats(KvmCluster cluster, String vm) throws IOException, InterruptedException {
-int before = heartbeats(cluster, vm).size();
-cluster.await(vm + " runs", () -> heartbeats(cluster, vm).size() > before + 1);
-List<GuestLog.Heartbeat> all = heartbeats(cluster, vm);
-require(all.stream().allMatch(beat -> beat.errors() == 0), "the guest reports errors: " + all);
-return all.stream().mapToLong(GuestLog.Heartbeat::n).min().orElseThrow();
-}
+    /** Waits for new heartbeats of the test guest, and returns the lowest number in its log. A boot restarts the numbers. */
+    private static long awaitHeartbeats(KvmCluster cluster, String vm) throws IOException, InterruptedException {
+        int before = heartbeats(cluster, vm).size();
+        cluster.await(vm + " runs", () -> heartbeats(cluster, vm).size() > before + 1);
+        List<GuestLog.Heartbeat> all = heartbeats(cluster, vm);
+        require(all.stream().allMatch(beat -> beat.errors() == 0), "the guest reports errors: " + all);
+        return all.stream().mapToLong(GuestLog.Heartbeat::n).min().orElseThrow();
+    }
 
-private static List<GuestLog.Heartbeat> heartbeats(KvmCluster cluster, String vm) throws IOException, InterruptedException {
-return GuestLog.read(Files.writeString(cluster.lab().shared().resolve("guest.log"), cluster.cli("logs " + vm))).heartbeats();
-}
+    private static List<GuestLog.Heartbeat> heartbeats(KvmCluster cluster, String vm)
+            throws IOException, InterruptedException {
+        return GuestLog.read(Files.writeString(cluster.lab().shared().resolve("guest.log"), cluster.cli("logs " + vm)))
+                .heartbeats();
+    }
 
-private static void hotplug(KvmCluster cluster) throws IOException, InterruptedException {
+    private static void hotplug(KvmCluster cluster) throws IOException, InterruptedException {
         cluster.run(HotplugWalk.RUN);
         HotplugWalk walk = new HotplugWalk(
                 (line, more) -> {

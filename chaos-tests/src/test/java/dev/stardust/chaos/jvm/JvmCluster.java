@@ -141,32 +141,15 @@ public final class JvmCluster extends LocalCluster {
 
     @Override
     public void form(int timeoutMs) throws IOException {
-        for (Member member : members()) {
-            start(member);
-        }
-        members().forEach(member -> awaitState(member, "standby", timeoutMs));
-        Member first = members().get(0);
-        client(first).post("/cluster/init?secure=true", Map.of());
-        awaitState(first, "member", timeoutMs);
-        client(first).post("/cluster/host-keys", Map.of());
+        formWithTls(timeoutMs);
+    }
+
+    @Override
+    protected void beforeJoins(Member first) {
         if (processes.isEmpty()) {
             // A busy machine must not expire a lease. The test does that, in loseHost.
             commit(first, ClusterSetting.LEASE.set("120"));
         }
-        for (Member member : members().subList(1, members().size())) {
-            String token = client(first)
-                    .post("/cluster/tokens", Map.of())
-                    .required("token")
-                    .asText();
-            client(member)
-                    .post("/cluster/join", Map.of("member", first.address() + ":" + first.portBase(), "token", token));
-            awaitState(member, "member", timeoutMs);
-        }
-        await(
-                "all hosts are alive",
-                timeoutMs,
-                () -> client(first).get("/cluster").path("alive").asInt()
-                        == members().size());
     }
 
     /** Imports the empty image {@link #LINUX} and a kernel, which only fake guests can boot. */

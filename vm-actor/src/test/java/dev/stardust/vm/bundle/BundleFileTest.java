@@ -21,6 +21,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.List;
@@ -147,7 +148,7 @@ class BundleFileTest {
         for (int at = 0; at < good.length; at++) {
             byte[] bad = good.clone();
             bad[at] ^= (byte) (1 << random.nextInt(8));
-            Files.write(file, bad);
+            Files.write(file, bad, StandardOpenOption.WRITE); // Truncating makes ext4 wait for the disk.
             assertThrows(IOException.class, () -> unpacked(file, null), "byte " + at);
         }
         for (int length = 0; length < good.length; length += 1 + random.nextInt(9)) {
