@@ -361,12 +361,10 @@
         <version>2.44.4</version>
         <configuration>
           <java>
+            <!-- It also removes unused imports. -->
             <palantirJavaFormat>
               <version>2.66.0</version>
             </palantirJavaFormat>
-            <removeUnusedImports>
-              <engine>cleanthat-javaparser-unnecessaryimport</engine>
-            </removeUnusedImports>
           </java>
         </configuration>
       </plugin>
