@@ -2,11 +2,14 @@ package dev.stardust.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli.Answer;
 import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.chaos.jvm.JvmCluster;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -41,7 +44,7 @@ class BadInputTest {
 
     @BeforeAll
     static void startNode() throws IOException {
-        cluster = TestCluster.start(folder, 1, 5);
+        cluster = TestCluster.start(new JvmCluster(folder).withRealGuests(), 1, 5);
         node = cluster.members().get(0);
         cli = Cli.of(cluster.nodes(), node);
         imagesAtFirst = cluster.api().get("/images");
@@ -166,6 +169,15 @@ class BadInputTest {
     void unreachableNodeIsReported() throws IOException, InterruptedException {
         cli.run("ps", "--node", "127.0.0.1:1").refused(REFUSED, "no node answers at 127.0.0.1:1", "stardust up");
         cli.run("ps", "--node", "absent.invalid:7700").refused(REFUSED, "absent.invalid", "--node");
+    }
+
+    @Test
+    void aDataDirectoryWithACommaIsRefusedAtTheStart() throws IOException {
+        try (JvmCluster odd = new JvmCluster(Files.createDirectory(folder.resolve("a,b")))) {
+            Member member = odd.add(1, LocalCluster.freePortBase(1));
+            Exception e = assertThrows(ClusterException.class, () -> odd.start(member));
+            assertTrue(e.getMessage().contains("contains a comma"), e.getMessage());
+        }
     }
 
     @Test

@@ -1,6 +1,5 @@
 package dev.stardust.ops.demo;
 
-import java.util.HashMap;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
@@ -16,6 +15,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
@@ -154,10 +154,10 @@ public class LocalCluster implements AutoCloseable {
 
     /** Starts all nodes and forms a cluster: the first node creates it and the others join. */
     public void form(int timeoutMs) throws IOException {
-form(timeoutMs, false);
-}
+        form(timeoutMs, false);
+    }
 
-private void form(int timeoutMs, boolean tls) throws IOException {
+    private void form(int timeoutMs, boolean tls) throws IOException {
         for (Member member : members) {
             start(member);
         }
@@ -166,17 +166,22 @@ private void form(int timeoutMs, boolean tls) throws IOException {
         }
         Member first = members.get(0);
         client(first).post(tls ? "/cluster/init?secure=true" : "/cluster/init", Map.of());
-awaitState(first, "member", timeoutMs);
-if (tls) {
-client(first).post("/cluster/host-keys", Map.of());
-}
-beforeJoins(first);
+        awaitState(first, "member", timeoutMs);
+        if (tls) {
+            client(first).post("/cluster/host-keys", Map.of());
+        }
+        beforeJoins(first);
         for (Member member : members.subList(1, members.size())) {
             Map<String, String> join = new HashMap<>(Map.of("member", first.address() + ":" + first.portBase()));
-if (tls) {
-join.put("token", client(first).post("/cluster/tokens", Map.of()).required("token").asText());
-}
-client(member).post("/cluster/join", join);
+            if (tls) {
+                join.put(
+                        "token",
+                        client(first)
+                                .post("/cluster/tokens", Map.of())
+                                .required("token")
+                                .asText());
+            }
+            client(member).post("/cluster/join", join);
             awaitState(member, "member", timeoutMs);
         }
         await("all hosts are alive", timeoutMs, () -> {
@@ -190,14 +195,14 @@ client(member).post("/cluster/join", join);
     }
 
     /** Like {@link #form}, with TLS and host keys, as in a cluster of several machines. Internal: not part of the supported API. */
-public void formWithTls(int timeoutMs) throws IOException {
-form(timeoutMs, true);
-}
+    public void formWithTls(int timeoutMs) throws IOException {
+        form(timeoutMs, true);
+    }
 
-/** Lets a subclass configure a new cluster before the other nodes join. Internal: not part of the supported API. */
-protected void beforeJoins(Member first) {}
+    /** Lets a subclass configure a new cluster before the other nodes join. Internal: not part of the supported API. */
+    protected void beforeJoins(Member first) {}
 
-/** Finds a member's node processes in {@code /proc}. */
+    /** Finds a member's node processes in {@code /proc}. */
     public static List<ProcessTable.Found> nodeProcesses(Member member) {
         return ProcessTable.of(LocalNode.NODE_MAIN, member.data());
     }

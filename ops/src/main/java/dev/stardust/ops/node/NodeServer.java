@@ -32,6 +32,12 @@ final class NodeServer implements AutoCloseable {
     /** Locks the data directory and starts the API. */
     NodeServer(Settings settings, WorkerLauncher launcher) throws IOException {
         SelfTest.run();
+        if (settings.data().toAbsolutePath().toString().contains(",")) { // Ratis reads the path as a list.
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "cannot use the data directory " + settings.data()
+                            + ": its path contains a comma. Choose another one with --data");
+        }
         lock = DataLock.take(settings.data());
         Departures.requireNotLeft(settings.data());
         StartSpace.require(settings.data());

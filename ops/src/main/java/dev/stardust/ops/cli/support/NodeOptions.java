@@ -15,6 +15,7 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.URI;
+import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -179,6 +180,9 @@ public final class NodeOptions {
                     CliException.REFUSED,
                     "TLS needs the cluster's CA certificate at " + authority
                             + ": copy it from a node's data directory");
+        } catch (UnknownHostException e) {
+            throw new CliException(
+                    CliException.REFUSED, "cannot resolve the host name in " + address + ": check --node");
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot set up TLS for " + address + ": " + e.getMessage());
         }
