@@ -32,7 +32,7 @@ class HostRemovalTest {
     @Test
     void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(new JvmCluster(folder).withProcesses("node-3"), 3, 19)) {
+        try (TestCluster cluster = TestCluster.start(new JvmCluster(folder).withProcesses("node-2", "node-3"), 3, 19)) {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
             cluster.run("web", nodes.member("node-2"), 32, GUEST);
@@ -42,6 +42,8 @@ class HostRemovalTest {
             operator.out("node rm node-3");
             operator.out("drain node-2 --watch");
             operator.at("node-2").out("node leave");
+            LocalCluster.await("node-2 has exited", LIMIT_MS, () -> LocalCluster.nodeProcesses(nodes.member("node-2"))
+                    .isEmpty());
             assertEquals("node-1\n", operator.out("node ls -q"));
             assertEquals("running", operator.of("web", "state"));
             cluster.run("new", operator.at(), 32, GUEST);

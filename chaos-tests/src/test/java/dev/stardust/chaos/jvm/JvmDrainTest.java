@@ -61,7 +61,7 @@ class JvmDrainTest extends OnThreeHosts {
     }
 
     @Test
-    void twoVmsMoveAtATime() throws Exception {
+    void atMostTwoVmsMoveAtATime() throws Exception {
         user.with(
                         "deploy",
                         "name: many\nvms: [{name: web, count: 5, memory: 32MiB, args: rate_mibs=0, " + on("node-3")

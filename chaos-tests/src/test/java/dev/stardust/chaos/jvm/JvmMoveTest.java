@@ -81,7 +81,11 @@ class JvmMoveTest extends OnThreeHosts {
     void aNewLeaderContinuesAMigration() throws Exception {
         loseLeaderDuringFirstMigration(() -> post("/vms/x/migrate", Map.of("to", "node-1")));
         assertGroupArrives();
-        user.await("/events?name=x", "", "the leader resumed its move to node-1, which has finished");
+        await("this VM, not an earlier x, has the event", () -> cluster.client(cluster.member("node-1"))
+                .get("/events?name=x")
+                .valueStream()
+                .anyMatch(event -> !event.has("earlierVm")
+                        && event.toString().contains("the leader resumed its move to node-1, which has finished")));
 
         user.out("stop z");
         String back = user.out("migrate y --to node-3");

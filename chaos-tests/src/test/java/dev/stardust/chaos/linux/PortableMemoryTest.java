@@ -15,24 +15,43 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Persistent memory through the life of a Linux VM. */
 @Tag("linux-portable")
 @Timeout(900)
-@ExtendWith(PortableNodes.Pair.class)
 class PortableMemoryTest {
     private static final String MEMORY = "--host node-1 --persistent-memory 16MiB,max=64MiB,saveEvery=1h";
 
-    private final Operator operator;
+    private static PortableNodes pair;
+
+    @RegisterExtension
+    static final TestExecutionExceptionHandler ADD_LOGS = (context, failure) -> {
+        failure.addSuppressed(new AssertionError(RecentLogs.of(pair.nodes())));
+        throw failure;
+    };
+
+    private final Operator operator = new Operator(pair.nodes(), pair.first());
     private final Random random = new Random(34);
 
-    PortableMemoryTest(PortableNodes pair) {
-        operator = new Operator(pair.nodes(), pair.first());
+    /** TLS would hide whether persistent memory has its own encryption on the network. */
+    @BeforeAll
+    static void startNodes() throws Exception {
+        pair = PortableNodes.plainText();
+    }
+
+    @AfterAll
+    static void stopNodes() {
+        if (pair != null) {
+            pair.close();
+        }
     }
 
     private String marker() {

@@ -82,6 +82,15 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
 
     /** Starts the nodes. Images that were built before come from the user's cache. */
     PortableNodes() throws Exception {
+        this(true);
+    }
+
+    /** Starts a further pair without TLS, for a test that reads the traffic between nodes. The caller closes it. */
+    static PortableNodes plainText() throws Exception {
+        return new PortableNodes(false);
+    }
+
+    private PortableNodes(boolean shared) throws Exception {
         // Not in target: paths of Unix sockets must be short.
         folder = Files.createTempDirectory("stardust-linux-");
         nodes = new LocalCluster(folder);
@@ -93,8 +102,13 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         Files.writeString(Files.createDirectories(second.data()).resolve("node.yaml"), "saves-dir: " + saves + "\n");
         cli = Cli.of(nodes, first);
         try {
-            nodes.formWithTls(LIMIT_MS);
-            cli.runLong("image", "build", "busybox").ok();
+            if (shared) {
+                nodes.formWithTls(LIMIT_MS);
+                cli.runLong("image", "build", "busybox").ok();
+            } else {
+                nodes.form(LIMIT_MS);
+                SmallKernel.buildBusybox(cli);
+            }
         } catch (Exception | AssertionError e) {
             nodes.close();
             LocalCluster.deleteTree(saves);

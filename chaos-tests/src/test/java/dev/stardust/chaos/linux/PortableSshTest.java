@@ -91,7 +91,7 @@ class PortableSshTest {
     @Test
     @Tag("soak")
     void theTokenDecidesAccess(PortableNodes pair, @TempDir Path directory) throws Exception {
-try {
+        try {
             start(pair, "shop-1");
             for (Map.Entry<String, String> refusal : Map.of(
                             "viewer --role viewer", "but this action needs the role operator. Ask an administrator",
