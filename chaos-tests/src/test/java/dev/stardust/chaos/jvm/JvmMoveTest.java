@@ -87,6 +87,7 @@ class JvmMoveTest extends OnThreeHosts {
                 .anyMatch(event -> !event.has("earlierVm")
                         && event.toString().contains("the leader resumed its move to node-1, which has finished")));
 
+        user.at("node-3").type("migrate x --cancel").refused(4, "VM x is not being migrated");
         user.out("stop z");
         String back = user.out("migrate y --to node-3");
         assertTrue(back.contains("final round") && back.contains("y runs on node-3, together with x, z: "), back);

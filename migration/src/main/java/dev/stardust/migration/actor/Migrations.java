@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
@@ -87,8 +88,18 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** Cancels an outgoing migration, unless it is too late. */
     public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
 
-    /** The response to {@link Migrate} or {@link Cancel}. {@code code} is null if the request was accepted. */
-    public record Answer(ErrorCode code, String message) implements ClusterMessage {}
+    /**
+     * The response to {@link Migrate} or {@link Cancel}. {@code code} is null if the request was accepted.
+     *
+     * @param noMigration whether a cancellation found nothing to cancel; older nodes never set it
+     */
+    public record Answer(
+            ErrorCode code, String message, @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean noMigration)
+            implements ClusterMessage {
+        public Answer(ErrorCode code, String message) {
+            this(code, message, false);
+        }
+    }
 
     /** Asks for the progress of a migration. */
     public record GetProgress(String attempt, ActorRef<MigrationProgress> replyTo) implements Command, ClusterMessage {}
@@ -282,7 +293,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                     ? notMigrating(m.vm())
                     : "too late to cancel the migration: VM " + m.vm()
                             + " has already moved. After --post-copy, it needs its previous host for as long as 'stardust ps' shows an operation";
-            m.replyTo().tell(new Answer(ErrorCode.CONFLICT, why));
+            m.replyTo().tell(new Answer(ErrorCode.CONFLICT, why, run == null));
             return this;
         }
         m.replyTo().tell(new Answer(null, ""));
@@ -290,8 +301,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     /**
-     * Returns the refusal of a {@link Cancel} for a VM without a migration. Other nodes compare this text, so it must not
-     * change. Internal: not part of the supported API.
+     * Returns the refusal of a {@link Cancel} for a VM without a migration. Internal: not part of the supported API.
      */
     public static String notMigrating(String vm) {
         return "VM " + vm + " is not being migrated";

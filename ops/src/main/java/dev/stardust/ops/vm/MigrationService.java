@@ -95,7 +95,7 @@ public record MigrationService(
                     .thenCompose(released -> awaitCancelled(catalog, vm, source, MigrationClient.PATIENCE.start()));
         }
         return MigrationClient.requestCancel(actors, source, vm).thenCompose(answer -> {
-            if (Migrations.notMigrating(vm).equals(answer.message())) {
+            if (answer.noMigration()) {
                 if (picture.goingTo(vm).isPresent()) {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
