@@ -1,5 +1,6 @@
 package dev.stardust.chunk.manifest;
 
+import dev.stardust.cluster.security.cipher.NativeSha256;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -13,10 +14,17 @@ import java.util.HexFormat;
 public final class Sha256 {
     private static final int READ_BYTES = 1 << 20;
 
+    /** Shorter input is not worth a native context. */
+    private static final int NATIVE_FROM_BYTES = 4 << 10;
+
     private Sha256() {}
 
     /** Returns a new digest. */
     public static MessageDigest begin() {
+        return NativeSha256.ifLoaded().orElseGet(Sha256::ofJdk);
+    }
+
+    private static MessageDigest ofJdk() {
         try {
             return MessageDigest.getInstance("SHA-256");
         } catch (NoSuchAlgorithmException e) {
@@ -31,7 +39,7 @@ public final class Sha256 {
 
     /** Returns the SHA-256 of the bytes, in hex. */
     public static String of(byte[] bytes) {
-        MessageDigest digest = begin();
+        MessageDigest digest = bytes.length < NATIVE_FROM_BYTES ? ofJdk() : begin();
         digest.update(bytes);
         return end(digest);
     }

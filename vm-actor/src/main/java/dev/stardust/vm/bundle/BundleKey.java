@@ -1,14 +1,12 @@
 package dev.stardust.vm.bundle;
 
 import dev.stardust.cluster.security.cipher.AesGcm;
+import dev.stardust.cluster.security.cipher.Pbkdf2;
 import dev.stardust.vm.bundle.BundleFormat.Header;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
 import java.util.HexFormat;
-import javax.crypto.SecretKeyFactory;
-import javax.crypto.spec.PBEKeySpec;
 
 /**
  * The AES-256-GCM key of one encrypted bundle. It is derived from a password and the bundle's random salt, so it is
@@ -48,16 +46,7 @@ public final class BundleKey {
                     file + " specifies " + header.rounds() + " rounds of password hashing, but only 1 to " + MOST_ROUNDS
                             + " are allowed: create it again with 'stardust pack'");
         }
-        PBEKeySpec spec = new PBEKeySpec(password, header.salt(), header.rounds(), 8 * KEY_BYTES);
-        try {
-            return new BundleKey(SecretKeyFactory.getInstance("PBKDF2WithHmacSHA512")
-                    .generateSecret(spec)
-                    .getEncoded());
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this Java runtime lacks PBKDF2", e);
-        } finally {
-            spec.clearPassword();
-        }
+        return new BundleKey(Pbkdf2.derive(password, header.salt(), header.rounds(), KEY_BYTES));
     }
 
     /** Parses the output of {@link #hex}. */

@@ -56,6 +56,10 @@ public final class AesGcm {
         return available;
     }
 
+    static boolean isLoaded() {
+        return loaded;
+    }
+
     /** Writes the encrypted remaining bytes of {@code plain} and a tag to {@code out}, advancing both. */
     public void encrypt(Parameters parameters, ByteBuffer plain, ByteBuffer out) {
         requireSpace(out, (long) plain.remaining() + TAG_BYTES);

@@ -3,7 +3,7 @@ package dev.stardust.cluster.security.cipher;
 import jnr.ffi.annotations.IgnoreError;
 
 /**
- * Binds the cipher functions of libgcrypt ({@code gcrypt.h}), which return 0 on success. Public only because jnr-ffi
+ * Binds the cipher and hash functions of libgcrypt ({@code gcrypt.h}), which return 0 on success. Public only because jnr-ffi
  * implements it from another class loader. Internal: not part of the supported API.
  */
 @IgnoreError
@@ -28,4 +28,26 @@ public interface CryptoLibrary {
     int gcry_cipher_gettag(long handle, long tag, long length);
 
     int gcry_cipher_checktag(long handle, long tag, long length);
+
+    int gcry_md_open(long handleAddress, int algorithm, int flags);
+
+    void gcry_md_close(long handle);
+
+    void gcry_md_reset(long handle);
+
+    void gcry_md_write(long handle, long data, long length);
+
+    /** Finishes the hash, and returns the address of its value. */
+    long gcry_md_read(long handle, int algorithm);
+
+    int gcry_kdf_derive(
+            long password,
+            long passwordLength,
+            int algorithm,
+            int hash,
+            long salt,
+            long saltLength,
+            long rounds,
+            long keyLength,
+            long key);
 }

@@ -22,8 +22,8 @@ public final class NativeCipher {
     private static final int AES_192 = 8;
     private static final int AES_256 = 9;
     private static final int KEY_BYTES = 32;
-    private static final CryptoLibrary C = load();
-    private static final Cleaner CLEANER = Cleaner.create();
+    static final CryptoLibrary C = load();
+    static final Cleaner CLEANER = Cleaner.create();
 
     static final boolean AVAILABLE = C != null && acceptsNonces();
 
