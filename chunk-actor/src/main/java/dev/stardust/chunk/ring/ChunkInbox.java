@@ -104,6 +104,7 @@ final class ChunkInbox implements AutoCloseable {
             if (awaited.isEmpty() && work == 0) {
                 LockSupport.parkNanos(IDLE_NS);
             } else {
+                transport.expectData();
                 idle.idle(work);
             }
         }

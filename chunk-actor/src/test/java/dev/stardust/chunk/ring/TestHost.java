@@ -56,7 +56,7 @@ final class TestHost implements AutoCloseable {
         segments = folder.resolve(id).resolve("segments");
         store = ChunkStore.open(segments);
         driver = AeronDriver.start(folder.resolve(id).resolve("run/aeron"));
-        transport = StreamTransport.connect(driver.folder(), "127.0.0.1:" + self.aeronPort());
+        transport = driver.connect("127.0.0.1:" + self.aeronPort());
         ChunkPeers peers = new ChunkPeers() {
             @Override
             public boolean tell(String host, ClusterMessage message) {

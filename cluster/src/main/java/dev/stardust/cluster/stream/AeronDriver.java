@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the Aeron media driver, which moves bulk data over UDP, inside the node process. It uses one main thread and a
- * helper. When idle, the main thread sleeps for up to 2 ms at a time, and longer after a while ({@link DriverIdleStrategy}).
+ * helper. Both poll often only while streams are in use ({@link StreamActivity}).
  *
  * <p>Its files are sparse ({@link StreamTransport#reserving}) and are in the node's data directory, because {@code
  * /dev/shm} is small in containers. The driver's directory is emptied at start and deleted on close; the caller holds
@@ -59,9 +59,19 @@ public final class AeronDriver implements AutoCloseable {
     private final DriverIdleStrategy idle;
 
     private final SharedLimits limits;
+    private final StreamActivity activity;
+    private final DriverClients clients;
     private final Lane clock = Background.shared().lane("stream-space");
 
-    private AeronDriver(MediaDriver driver, Path folder, DriverIdleStrategy idle, SharedLimits limits) {
+    private AeronDriver(
+            MediaDriver driver,
+            Path folder,
+            DriverIdleStrategy idle,
+            SharedLimits limits,
+            StreamActivity activity,
+            DriverClients clients) {
+        this.activity = activity;
+        this.clients = clients;
         this.limits = limits;
         this.idle = idle;
         this.driver = driver;
@@ -90,11 +100,16 @@ public final class AeronDriver implements AutoCloseable {
 
     /** Starts a driver that batches datagrams into one system call where the socket options allow it. */
     public static AeronDriver start(Path folder, int datagramBytes, SocketOptions options) {
+        return start(folder, datagramBytes, options, new StreamActivity(System::nanoTime));
+    }
+
+    static AeronDriver start(Path folder, int datagramBytes, SocketOptions options, StreamActivity activity) {
         try {
             Files.createDirectories(folder.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
-            HelperIdleStrategy helper = new HelperIdleStrategy();
-            DriverIdleStrategy idle = new DriverIdleStrategy(2, helper::wake);
+            DriverClients clients = new DriverClients();
+            HelperIdleStrategy helper = new HelperIdleStrategy(activity);
+            DriverIdleStrategy idle = new DriverIdleStrategy(activity, clients::needPolling, helper::wake);
             // The launch empties the directory, so the file is created afterwards.
             AtomicReference<SharedLimits> limits = new AtomicReference<>();
             IncomingFlows flows = new IncomingFlows();
@@ -128,7 +143,8 @@ public final class AeronDriver implements AutoCloseable {
             try {
                 fillLossReport(driver);
                 limits.set(SharedLimits.create(folder));
-                return new AeronDriver(driver, folder, idle, limits.get());
+                clients.watch(driver.context().countersManager());
+                return new AeronDriver(driver, folder, idle, limits.get(), activity, clients);
             } catch (IOException e) {
                 driver.close();
                 throw e;
@@ -158,6 +174,15 @@ public final class AeronDriver implements AutoCloseable {
         } else {
             LOG.warn("media driver: {}", e.toString());
         }
+    }
+
+    /**
+     * Connects the node's long-lived transport, which wakes this driver when it has work. Any further connection keeps
+     * the driver polling. Internal: not part of the supported API.
+     */
+    public StreamTransport connect(String endpoint) {
+        return new StreamTransport(
+                folder, endpoint, new HelperIdleStrategy(activity), activity::expect, clients::setWakingClient);
     }
 
     /** Wakes the driver, so that a stream that is about to be opened opens faster. */

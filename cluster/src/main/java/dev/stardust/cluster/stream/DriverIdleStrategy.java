@@ -3,21 +3,19 @@ package dev.stardust.cluster.stream;
 import io.aeron.logbuffer.FrameDescriptor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.agrona.concurrent.IdleStrategy;
 
 /**
- * The idle strategy of the Aeron driver thread. After a period with little work it sleeps longer, so that an idle node
- * uses little CPU. The next work then waits for up to {@link StreamIdle#REST_MS}.
+ * The idle strategy of the Aeron driver thread. It polls often while streams are active, and seldom otherwise, so that
+ * an idle node uses little CPU.
  */
 final class DriverIdleStrategy implements IdleStrategy {
-    /** The number of short sleeps, a few seconds in total, before the long sleeps start. */
-    private static final int NAPS = 1_000;
+    /** The longest wait of work that nobody announced. Aeron's heartbeats are due every 100 ms. */
+    private static final long INACTIVE_MS = 50;
 
-    /**
-     * How far a piece of work sets that count back. It is not reset, because the driver's own timers also count as
-     * work.
-     */
-    private static final int NAPS_OF_WORK = 20;
+    /** Up to this many bytes at once may be only the heartbeats and status messages of unused streams. */
+    private static final int KEEP_ALIVE_BYTES = 1 << 10;
 
     /** After this many bytes at once, more will follow, such as a migration's final round while the guest is paused. */
     private static final int BULK_BYTES = 16 << 10;
@@ -27,9 +25,10 @@ final class DriverIdleStrategy implements IdleStrategy {
     /** A stream is expected to open within this time after it was announced. */
     private static final long EXPECTED_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    private final IdleStrategy napping;
+    private final IdleStrategy napping = StreamIdle.napping(2);
     private final Runnable afterCommands;
-    private int naps;
+    private final StreamActivity activity;
+    private final BooleanSupplier needsPolling;
     private int alert;
     private volatile Thread resting;
     private volatile long expectsUntilNs = System.nanoTime();
@@ -37,17 +36,19 @@ final class DriverIdleStrategy implements IdleStrategy {
     /**
      * Creates the strategy.
      *
-     * @param longestNapMs the longest sleep while work is expected
+     * @param needsPolling whether a client may use streams without reporting that to {@code activity}
      * @param afterCommands runs after work that included more than datagrams
      */
-    DriverIdleStrategy(long longestNapMs, Runnable afterCommands) {
+    DriverIdleStrategy(StreamActivity activity, BooleanSupplier needsPolling, Runnable afterCommands) {
+        this.activity = activity;
+        this.needsPolling = needsPolling;
         this.afterCommands = afterCommands;
-        napping = StreamIdle.napping(longestNapMs);
     }
 
     /** Shortens the sleeps, because commands are about to arrive and each would otherwise wait for one. Thread-safe. */
     void expectWork() {
         expectsUntilNs = System.nanoTime() + EXPECTED_NS;
+        activity.expect(StreamActivity.AFTER_OPENING_MS);
         LockSupport.unpark(resting);
     }
 
@@ -58,6 +59,9 @@ final class DriverIdleStrategy implements IdleStrategy {
             // that is only acknowledgements.
             if (alert == 0 && workCount % FrameDescriptor.FRAME_ALIGNMENT != 0) {
                 afterCommands.run();
+            }
+            if (workCount > KEEP_ALIVE_BYTES) {
+                activity.expect(StreamActivity.AFTER_DATA_MS);
             }
             if (workCount >= BULK_BYTES) {
                 alert = ALERT_NAPS;
@@ -76,17 +80,17 @@ final class DriverIdleStrategy implements IdleStrategy {
             LockSupport.parkNanos(StreamIdle.ALERT_NAP_NS);
         } else if (System.nanoTime() - expectsUntilNs < 0) {
             LockSupport.parkNanos(2 * StreamIdle.ALERT_NAP_NS);
-        } else if (naps < NAPS) {
-            naps++;
+        } else if (activity.isActive()) {
             napping.idle();
+        } else if (needsPolling.getAsBoolean()) {
+            activity.expect(StreamActivity.AFTER_DATA_MS);
         } else {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(StreamIdle.REST_MS));
+            activity.sleepWhileInactive(INACTIVE_MS);
         }
     }
 
     @Override
     public void reset() {
-        naps = Math.max(0, naps - NAPS_OF_WORK);
         napping.reset();
     }
 }

@@ -5,12 +5,20 @@ import java.util.concurrent.locks.LockSupport;
 import org.agrona.concurrent.IdleStrategy;
 
 /**
- * The idle strategy of the Aeron driver's helper thread, which opens files and resolves names. The thread sleeps until
- * it is woken, because Aeron's default strategy costs 3% of a core.
+ * The idle strategy of Aeron's threads that carry no data: the driver's helper, which opens files and resolves names,
+ * and the conductor of the node's client. Aeron's default strategy costs 3% of a core.
  */
 final class HelperIdleStrategy implements IdleStrategy {
 
+    /** A client sends its heartbeat every 500 ms. */
+    private static final long INACTIVE_MS = 250;
+
+    private final StreamActivity activity;
     private volatile Thread helper;
+
+    HelperIdleStrategy(StreamActivity activity) {
+        this.activity = activity;
+    }
 
     /** Wakes the helper. Thread-safe. */
     void wake() {
@@ -27,11 +35,15 @@ final class HelperIdleStrategy implements IdleStrategy {
     @Override
     public void idle() {
         helper = Thread.currentThread();
-        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(StreamIdle.REST_MS));
+        if (activity.isActive()) {
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(StreamIdle.REST_MS));
+        } else {
+            activity.sleepWhileInactive(INACTIVE_MS);
+        }
     }
 
     @Override
     public void reset() {
-        // Every sleep has the same length, so there is nothing to reset.
+        // A sleep does not depend on earlier ones, so there is nothing to reset.
     }
 }

@@ -10,7 +10,7 @@ import org.agrona.concurrent.SleepingIdleStrategy;
  * keep all cores busy, and every yield then costs two context switches.
  */
 public final class StreamIdle {
-    /** The sleep of a long-idle thread, in ms. Raise it where context switches are expensive, as on emulated CPUs. */
+    /** The sleep of Aeron's helper threads, in ms. Raise it where context switches are expensive, as on emulated CPUs. */
     static final long REST_MS = Long.getLong("stardust.rest.ms", 10);
 
     private static final long SPINS = 1;

@@ -31,6 +31,7 @@ public final class StreamSender implements AutoCloseable {
     private final CountersReader counters;
     private final int consumedCounter;
     private final BandwidthBudget budget;
+    private final Runnable wakeDriver;
     private final ExclusivePublication publication;
     private final FrameFlyweight frame = new FrameFlyweight();
     private final BufferClaim claim = new BufferClaim();
@@ -46,7 +47,12 @@ public final class StreamSender implements AutoCloseable {
     private boolean finished;
 
     StreamSender(
-            StreamSession session, ExclusivePublication publication, CountersReader counters, BandwidthBudget budget) {
+            StreamSession session,
+            ExclusivePublication publication,
+            CountersReader counters,
+            BandwidthBudget budget,
+            Runnable wakeDriver) {
+        this.wakeDriver = wakeDriver;
         this.budget = budget;
         this.counters = counters;
         consumedCounter =
@@ -215,6 +221,7 @@ public final class StreamSender implements AutoCloseable {
             String what = reason == Reason.TIMEOUT ? " accepted no data for " : " has no receiver after ";
             throw new StreamException(reason, session + what + timeoutMs + " ms");
         }
+        wakeDriver.run();
         idle.idle();
     }
 
@@ -276,6 +283,7 @@ public final class StreamSender implements AutoCloseable {
 
     /** Whether Aeron accepted the frame; false if it may accept it later. */
     private boolean accepted(long position) {
+        wakeDriver.run();
         if (position > 0) {
             connectedOnce = true;
             return true;

@@ -12,7 +12,9 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
+import org.agrona.concurrent.IdleStrategy;
 import org.agrona.concurrent.SleepingMillisIdleStrategy;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,7 +57,9 @@ public final class StreamTransport implements AutoCloseable {
     private final SecureRandom random = new SecureRandom();
     private final Path aeronFolder;
     private final String endpoint;
-    private final long restMs;
+    private final IdleStrategy idle;
+    private final LongConsumer wakeDriver;
+    private final LongConsumer onConnect;
     private Aeron aeron;
     private SharedLimits limits;
     private boolean closed;
@@ -63,7 +67,18 @@ public final class StreamTransport implements AutoCloseable {
     private volatile boolean reserves;
 
     private StreamTransport(Path aeronFolder, String endpoint, long restMs) {
-        this.restMs = restMs;
+        this(aeronFolder, endpoint, new SleepingMillisIdleStrategy(restMs), ms -> {}, id -> {});
+    }
+
+    /**
+     * @param wakeDriver makes the driver poll for the given number of milliseconds
+     * @param onConnect gets the client id of each connection to the driver
+     */
+    StreamTransport(
+            Path aeronFolder, String endpoint, IdleStrategy idle, LongConsumer wakeDriver, LongConsumer onConnect) {
+        this.idle = idle;
+        this.wakeDriver = wakeDriver;
+        this.onConnect = onConnect;
         this.aeronFolder = aeronFolder;
         this.endpoint = endpoint;
         connect();
@@ -87,6 +102,7 @@ public final class StreamTransport implements AutoCloseable {
 
     private void connect() {
         aeron = client(aeronFolder);
+        onConnect.accept(aeron.clientId());
         try {
             limits = SharedLimits.open(aeronFolder);
         } catch (IOException e) {
@@ -106,7 +122,7 @@ public final class StreamTransport implements AutoCloseable {
             return Aeron.connect(new Aeron.Context()
                     .aeronDirectoryName(aeronFolder.toString())
                     .driverTimeoutMs(AeronDriver.TIMEOUT_MS)
-                    .idleStrategy(new SleepingMillisIdleStrategy(restMs))
+                    .idleStrategy(idle)
                     .awaitingIdleStrategy(StreamIdle.napping(1))
                     .errorHandler(e -> LOG.warn("stream transport: {}", e.toString()))
                     .subscriberErrorHandler(e -> LOG.warn("stream receiver: {}", e.toString())));
@@ -123,6 +139,7 @@ public final class StreamTransport implements AutoCloseable {
         if (closed) {
             throw new StreamException(Reason.CLOSED, "stream transport is closed");
         }
+        wakeDriver.accept(StreamActivity.AFTER_OPENING_MS);
         if (!aeron.isClosed()) {
             try {
                 return action.apply(aeron);
@@ -197,6 +214,11 @@ public final class StreamTransport implements AutoCloseable {
         return receiver;
     }
 
+    /** Keeps the driver polling. Call it repeatedly while waiting for data. Internal: not part of the supported API. */
+    public void expectData() {
+        wakeDriver.accept(StreamActivity.AFTER_DATA_MS);
+    }
+
     /** Opens the sending end; does not wait for the receiver. */
     public StreamSender openSender(StreamSession session) {
         try {
@@ -204,7 +226,8 @@ public final class StreamTransport implements AutoCloseable {
                     session,
                     driver.addExclusivePublication(senderChannel(session), session.streamId()),
                     driver.countersReader(),
-                    limits.budget()));
+                    limits.budget(),
+                    this::expectData));
         } catch (AeronException | IllegalStateException e) {
             throw new StreamException(Reason.DRIVER, "cannot send on " + session, e);
         }

@@ -13,6 +13,7 @@ import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.ring.RingView;
+import dev.stardust.cluster.security.cipher.AesGcm;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -63,11 +64,12 @@ final class StorageRuntime {
     StorageRuntime(Member member, ChunkPeers peers, Components components) throws IOException {
         Settings settings = member.settings();
         Path data = settings.data();
+        AesGcm.loadLibrary(); // It also hashes imported images.
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
         aeron = components.add(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
         aeron.budget().limitTo((long) settings.bandwidthMibs() << 20);
         StreamTransport transport = components
-                .add(StreamTransport.connect(aeron.folder(), member.streamEndpoint()))
+                .add(aeron.connect(member.streamEndpoint()))
                 .reserving()
                 .sealing(member.tlsStage().dialsTls());
         TierSettings tierSettings = TierSettings.of(settings.storage());

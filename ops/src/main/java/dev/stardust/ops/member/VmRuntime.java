@@ -335,6 +335,7 @@ final class VmRuntime {
     }
 
     private StreamTransport connectStreams() {
+        storage.aeron().expectStream();
         return StreamTransport.connectBriefly(storage.aeron().folder(), member.streamEndpoint())
                 .sealing(member.tlsStage().dialsTls());
     }
