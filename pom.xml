@@ -208,6 +208,11 @@
         </exclusions>
       </dependency>
       <dependency>
+        <groupId>at.yawk.lz4</groupId>
+        <artifactId>lz4-java</artifactId>
+        <version>1.11.2</version>
+      </dependency>
+      <dependency>
         <groupId>org.tukaani</groupId>
         <artifactId>xz</artifactId>
         <version>1.10</version>
@@ -374,7 +379,7 @@
         <version>3.5.3</version>
         <configuration>
           <!-- C1 only, as for workers and Maven (.mvn/jvm.config): on two cores, C2 slows short runs down. -->
-          <argLine>${jvm.opens} ${jvm.access} -Xshare:auto -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=160m</argLine>
+          <argLine>${jvm.opens} ${jvm.access} -Xshare:auto -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=160m -XX:MetaspaceSize=128m</argLine>
           <forkCount>${test.jvms}</forkCount>
           <systemPropertyVariables>
             <jqwik.database>target/jqwik-database-${surefire.forkNumber}</jqwik.database>
@@ -435,35 +440,15 @@
 
   <profiles>
     <profile>
-      <!-- Error Prone triples the compile time. It has an output directory of its own, so that it can run beside the tests. -->
+      <!-- Only tells scripts/error-prone.sh where Error Prone is. -->
       <id>lint</id>
-      <properties>
-        <exec.skip>true</exec.skip>
-      </properties>
-      <build>
-        <directory>${project.basedir}/target/lint</directory>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <compilerArgs combine.children="append">
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:ArrayRecordComponent:OFF -Xep:StringSplitter:OFF</arg>
-              </compilerArgs>
-              <annotationProcessorPaths>
-                <path>
-                  <groupId>com.google.errorprone</groupId>
-                  <artifactId>error_prone_core</artifactId>
-                  <version>${errorprone.version}</version>
-                </path>
-              </annotationProcessorPaths>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
+      <dependencies>
+        <dependency>
+          <groupId>com.google.errorprone</groupId>
+          <artifactId>error_prone_core</artifactId>
+          <version>${errorprone.version}</version>
+        </dependency>
+      </dependencies>
     </profile>
     <profile>
       <id>java-that-warns</id>

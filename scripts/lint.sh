@@ -17,8 +17,7 @@ shell_scripts() {
 failed=()
 shell_scripts | xargs -d '\n' shellcheck || failed+=(shellcheck)
 mvn -B -q spotless:check || failed+=("Spotless (run './stardust check' to format the code)")
-# Not quiet: Maven would hide the warnings that fail the build.
-mvn -B -Plint test-compile | sed '/^\[INFO\]/d' || failed+=("Error Prone")
+scripts/error-prone.sh || failed+=("Error Prone")
 ops/src/dashboard/lint.sh "$(<ops/target/classpath)" || failed+=("Biome or tsc")
 
 if [ "${#failed[@]}" -gt 0 ]; then

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Runs a copy of {@code scripts/lint.sh} in an empty project, with stand-ins for Maven and the dashboard's lint. */
+/** Runs a copy of {@code scripts/lint.sh} in an empty project, with stand-ins for Maven and the other scripts. */
 class LintScriptTest {
     private static final String UNQUOTED = "#!/bin/sh\nrm $1\n";
     private static final int TIMEOUT_S = 60;
@@ -30,9 +30,10 @@ class LintScriptTest {
         Files.copy(Cli.home().resolve("scripts/lint.sh"), scripts.resolve("lint.sh"));
         Files.writeString(scripts.resolve("lint-exempt.txt"), "old.sh\n");
         Files.writeString(project.resolve("old.sh"), UNQUOTED);
-        Path maven = Files.writeString(project.resolve("mvn"), "#!/bin/sh\n! echo \"$*\" | grep -e \"$FAILING\"\n");
+        Path maven = Files.writeString(project.resolve("mvn"), "#!/bin/sh\n! echo \"$0 $*\" | grep -e \"$FAILING\"\n");
         Files.setPosixFilePermissions(maven, PosixFilePermissions.fromString("rwx------"));
         Files.writeString(Files.createDirectories(project.resolve("ops/target")).resolve("classpath"), "classes");
+        Files.copy(maven, scripts.resolve("error-prone.sh"), StandardCopyOption.COPY_ATTRIBUTES);
         Path dashboard = Files.createDirectories(project.resolve("ops/src/dashboard"));
         Files.copy(maven, dashboard.resolve("lint.sh"), StandardCopyOption.COPY_ATTRIBUTES);
     }
@@ -57,7 +58,7 @@ class LintScriptTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"spotless:check, Spotless", "-Plint, Error Prone", "classes, Biome or tsc"})
+    @CsvSource({"spotless:check, Spotless", "error-prone, Error Prone", "classes, Biome or tsc"})
     void failsAndNamesTheStepThatFailed(String argument, String step) throws Exception {
         Cli.Answer answer = lint(argument).refused(1, "the lint failed: " + step);
         assertEquals(1, answer.err().lines().count(), answer::toString);
