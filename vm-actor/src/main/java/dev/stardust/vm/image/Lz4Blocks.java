@@ -6,7 +6,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import org.apache.commons.compress.compressors.lz4.BlockLZ4CompressorInputStream;
+import net.jpountz.lz4.LZ4Exception;
+import net.jpountz.lz4.LZ4Factory;
 
 /**
  * Decompresses the lz4 legacy frame format, which the kernel build uses and libraries do not support. After the magic
@@ -15,10 +16,14 @@ import org.apache.commons.compress.compressors.lz4.BlockLZ4CompressorInputStream
 final class Lz4Blocks extends BulkInputStream {
     static final int MAGIC = 0x184c_2102;
 
-    /** The worst-case compressed size of an 8 MiB block, the largest that the format allows. */
-    private static final int MAX_BLOCK_BYTES = (8 << 20) + (8 << 20) / 255 + 16;
+    /** The largest block that the format allows. */
+    private static final int UNPACKED_BYTES = 8 << 20;
+
+    /** The worst-case compressed size of such a block. */
+    private static final int MAX_BLOCK_BYTES = UNPACKED_BYTES + UNPACKED_BYTES / 255 + 16;
 
     private final ByteBuffer frame;
+    private final byte[] unpacked = new byte[UNPACKED_BYTES];
     private InputStream block = InputStream.nullInputStream();
 
     /** Decompresses {@code frame}. The caller has checked the magic number. */
@@ -47,6 +52,12 @@ final class Lz4Blocks extends BulkInputStream {
         }
         byte[] packed = new byte[length];
         frame.get(packed);
-        return new BlockLZ4CompressorInputStream(new ByteArrayInputStream(packed));
+        try {
+            // Pure Java with bounds checks, because the kernel is untrusted.
+            int bytes = LZ4Factory.safeInstance().safeDecompressor().decompress(packed, unpacked);
+            return new ByteArrayInputStream(unpacked, 0, bytes);
+        } catch (LZ4Exception | IndexOutOfBoundsException e) {
+            throw new IOException("invalid lz4 block: " + e.getMessage(), e);
+        }
     }
 }

@@ -33,6 +33,8 @@ final class LinuxFiles {
     private static final int AGENT_ID_DIGITS = 16;
     private static final String MODULES = "lib/modules/";
 
+    private static volatile String agentId;
+
     private final Path folder;
     private final ChunkTier chunks;
 
@@ -78,7 +80,10 @@ final class LinuxFiles {
 
     /** Identifies the build of the guest agent. */
     private static String agentId() throws IOException {
-        return Blake3.hash(Initramfs.agent()).hex().substring(0, AGENT_ID_DIGITS);
+        if (agentId == null) {
+            agentId = Blake3.hash(Initramfs.agent()).hex().substring(0, AGENT_ID_DIGITS);
+        }
+        return agentId;
     }
 
     private Path file(String name, boolean verified, AtomicWrite.Step<Path> creator) throws IOException {
