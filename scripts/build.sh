@@ -95,7 +95,8 @@ dump_class_archives() {
   class_path=$(cat "$root/ops/target/classpath")
   # The CLI's archive is a static one: picocli's classes are of a version that JDK 17 leaves out of dynamic ones, and out of
   # static ones too if a lambda in the list has them linked.
-  { "$java" "${cli_flags[@]}" "${native_flags[@]}" -XX:DumpLoadedClassList="$archives/cli.classes" -cp "$class_path" \
+  { STARDUST_JAVA_OPTIONS="-XX:TieredStopAtLevel=1 ${STARDUST_JAVA_OPTIONS:-}" \
+    "$java" "${cli_flags[@]}" "${native_flags[@]}" -XX:DumpLoadedClassList="$archives/cli.classes" -cp "$class_path" \
     dev.stardust.ops.demo.Rehearsal "$archives" &&
     sed -i '/^@lambda-proxy.*picocli/d' "$archives/cli.classes" &&
     dump_static_archive "$archives/cli.classes" "$class_path" "$archives/cli.jsa"; } >"$log" 2>&1 ||

@@ -1,7 +1,6 @@
 # `stardust test`; sourced by the launcher.
 
 modules="hypervisor-native cluster chunk-actor vm-actor migration scheduler ops chaos-tests"
-readonly LINUX_CLAIM="$root/target/linux-portable.started"
 readonly STAGES="$root/target/stages.txt"
 
 run_tests() { # test or soak, arguments
@@ -38,6 +37,7 @@ run_tests() { # test or soak, arguments
   stage "building"
   timed "build" build build_tests
   maven+=(-Denforcer.skip -Dexec.skip -Dmaven.main.skip -Dmaven.resources.skip -Dmdep.skip) # The build has done these.
+  maven+=(-Dstardust.current.build="$program")
   place_vmm_tests
   rm -rf "$root"/*/target/surefire-reports
   local status=0
@@ -56,31 +56,37 @@ run_tests() { # test or soak, arguments
   return "$status"
 }
 
-# All tests, also when some fail: the summary lists those. The modules' tests mostly wait, so a second lane runs beside them.
+# All tests, also when some fail: the summary lists those. The tests with Linux guests share two nodes, so they run one
+# after another, in a lane of their own.
 test_all() {
   local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
-  maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true)
-  rm -rf "$LINUX_CLAIM"
-  stage "a second lane of tests starts; its output is in ${log#"$root"/}"
-  test_beside >"$log" 2>&1 &
+  maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
+  stage "the tests with Linux guests start in a second lane; its output is in ${log#"$root"/}"
+  timed "commands with Linux guests" test_part linux-portable -DtempDir=surefire-beside -Dordinary.tests.none=true \
+    -Dvmm.tests.none=true >"$log" 2>&1 &
   lane=$!
   if [ -z "$soak" ]; then
-    maven+=(-Dsurefire.timeout=1800) # A test that hangs fails the run instead of blocking it.
+    maven+=(-Dsurefire.timeout=2700) # A test that hangs fails the run instead of blocking it.
     timed "lint, in idle CPU time" when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
     lint=$!
   fi
-  [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
+  if [ "$vmm_place" = lab ]; then
+    # Each module costs a lab, and the last two have only long tests of the VMM.
+    timed "the VMM in lab machines" mvn -f "$root/pom.xml" "${maven[@]}" -Dordinary.tests.none=true \
+      -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am -Dtest="$(vmm_tests)" \
+      -Dsurefire.failIfNoSpecifiedTests=false test || status=1
+    maven+=(-Dvmm.tests.none=true)
+  fi
+  timed "Linux on the VMM" test_part linux -Dordinary.tests.none=true -Dvmm.tests.none=true || status=1
   timed "modules" test_part unit || status=1
-  test_linux_guests_once || status=1
-  stage "waiting for the second lane"
-  wait "$lane" || status=1
-  grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
-  # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
   maven+=(-Dlinux.tests.none=true)
+  [ -z "$soak" ] || wait "$lane" || status=1 # Long tests have too many nodes and guests to run beside each other.
   timed "nodes, clusters and commands" test_part chaos || status=1
+  stage "waiting for the second lane"
+  [ -n "$soak" ] || wait "$lane" || status=1
+  grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
   # These kill hosts and wait for the cluster to recover, which other clusters would delay.
-  maven+=(-Dordinary.tests.none=true -Dalone.tests.none=false)
-  timed "tests that run alone" test_part chaos || status=1
+  timed "tests that run alone" test_part chaos -Dordinary.tests.none=true -Dalone.tests.none=false || status=1
   if [ -n "$lint" ]; then
     stage "waiting for the lint"
     wait "$lint" || status=1
@@ -95,32 +101,9 @@ when_idle() { # command...
   setsid --wait nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
 }
 
-# The second lane, in a subshell: tests that may need a lab.
-test_beside() {
-  local status=0
-  maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
-  if [ "$vmm_place" = lab ]; then
-    # Each module costs a lab, and the last two have only long tests of the VMM.
-    timed "the VMM in lab machines" mvn -f "$root/pom.xml" "${maven[@]}" \
-      -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am -Dtest="$(vmm_tests)" \
-      -Dsurefire.failIfNoSpecifiedTests=false test || status=1
-  fi
-  maven+=(-Dvmm.tests.none=true)
-  timed "Linux on the VMM" test_part linux || status=1
-  test_linux_guests_once || status=1
-  return "$status"
-}
-
 # Prints the classes with the tag kvm. Loading all other classes to read their tags is slow in a lab.
 vmm_tests() {
   grep -rlF --include='*Test.java' '@Tag("kvm")' "$root"/*/src/test/java | sed 's|.*/src/test/java/||; s|\.java$||; s|/|.|g' | paste -sd, -
-}
-
-# Runs the tests with Linux guests in the lane that gets here first.
-test_linux_guests_once() {
-  mkdir "$LINUX_CLAIM" 2>/dev/null || return 0
-  local maven=("${maven[@]}" -Dordinary.tests.none=true) # The untagged classes of their package run in a later stage.
-  timed "commands with Linux guests" test_part linux-portable
 }
 
 # Some sandboxes bind-mount only /dev/ptmx, and the kernel then cannot find the devpts directory next to it.
@@ -135,8 +118,8 @@ require_terminals() { # the command line
   exit "$EXIT_REFUSED"
 }
 
-test_part() { # name
-  local part=()
+test_part() { # name, further options of Maven
+  local part=("${@:2}")
   case "$1" in
     unit) part+=(-pl '!chaos-tests') ;;
     demo) part+=(-pl chaos-tests -am -Dtest='Demo*Test') ;;

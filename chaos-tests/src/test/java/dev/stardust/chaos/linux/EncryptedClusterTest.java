@@ -60,7 +60,7 @@ class EncryptedClusterTest {
                         "1"));
         teardown.add(() -> LocalCluster.deleteTree(folder));
         teardown.add(nodes);
-        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulatingWithC2);
+        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
         nodes.form(LIMIT_MS);
         SmallKernel.buildBusybox(Cli.of(nodes, first));
     }
@@ -160,7 +160,7 @@ class EncryptedClusterTest {
         if (!populated) {
             existingAndNewDataIsEncryptedWhileVmsRun(); // The soak runs only the tagged tests.
         }
-        second = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulatingWithC2);
+        second = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulating);
         nodes.start(second);
         nodes.awaitState(second, "standby", LIMIT_MS);
         Cli.of(nodes, second).run("cluster", "join", "127.0.0.1:" + ports).ok();

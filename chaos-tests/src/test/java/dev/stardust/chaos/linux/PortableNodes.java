@@ -97,7 +97,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         Thread cleaner = new Thread(nodes::close, "end-portable-nodes");
         Runtime.getRuntime().addShutdownHook(cleaner);
         int ports = LocalCluster.freePortBase(2);
-        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulatingWithC2);
+        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
         second = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulating);
         Files.writeString(Files.createDirectories(second.data()).resolve("node.yaml"), "saves-dir: " + saves + "\n");
         cli = Cli.of(nodes, first);
@@ -121,16 +121,6 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         List<String> wrapped = new ArrayList<>(List.of("env", "STARDUST_ACCEL=tcg", "STARDUST_JAVA_OPTIONS="));
         wrapped.addAll(command);
         wrapped.add(wrapped.indexOf("-cp"), "-Dstardust.guest.cmdline=" + GUEST_CMDLINE);
-        return wrapped;
-    }
-
-    /**
-     * Like {@link #emulating}, for a node that imports or encrypts much data. Only the C2 compiler uses the CPU's
-     * instructions for SHA-256 and AES. It costs other nodes more than it saves.
-     */
-    static List<String> emulatingWithC2(List<String> command) {
-        List<String> wrapped = new ArrayList<>(emulating(command));
-        wrapped.add(wrapped.indexOf("-cp"), "-XX:TieredStopAtLevel=4");
         return wrapped;
     }
 

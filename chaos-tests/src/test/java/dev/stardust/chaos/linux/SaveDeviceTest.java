@@ -45,7 +45,7 @@ class SaveDeviceTest {
         External.run(60, List.of("mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", device.toString()));
         mount();
         int ports = LocalCluster.freePortBase(2);
-        operator = new Operator(nodes, nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulatingWithC2));
+        operator = new Operator(nodes, nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating));
         host = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulating);
         nodes.form(Operator.LIMIT_MS);
         Cli.of(nodes, operator.at()).runLong("image", "build", "busybox").ok();

@@ -41,7 +41,7 @@ class SecureBootTest {
     static void setUpCluster() throws Exception {
         nodes = new LocalCluster(directory);
         operator = new Operator(
-                nodes, nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), PortableNodes::emulatingWithC2));
+                nodes, nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), PortableNodes::emulating));
         nodes.form(PortableNodes.LIMIT_MS);
         SmallKernel.buildBusybox(Cli.of(nodes, operator.at()));
         // The other kernels have fewer modules, so their initrd needs an approval.

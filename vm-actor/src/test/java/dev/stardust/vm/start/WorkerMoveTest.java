@@ -21,6 +21,7 @@ import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.DiskFiles;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.TestWorkerJvm;
 import dev.stardust.vm.worker.WorkerSettings;
 import dev.stardust.vm.worker.Workers;
 import dev.stardust.vm.worker.WorkersListener;
@@ -80,9 +81,9 @@ class WorkerMoveTest {
                 data.resolve("workers"),
                 "node",
                 "cluster",
-                System.getProperty("java.class.path"),
+                TestWorkerJvm.classPath(),
                 FaultyWorkerMain.class.getName(),
-                List.of(),
+                TestWorkerJvm.options(),
                 WorkerSettings.DEFAULT_MAX_MACHINES,
                 LIMIT, // In a lab machine, a worker can take longer to start than the default allows.
                 LIMIT,

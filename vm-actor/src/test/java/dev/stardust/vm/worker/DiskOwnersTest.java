@@ -44,9 +44,9 @@ class DiskOwnersTest {
                 data.resolve("workers"),
                 "node-1",
                 "cluster-1",
-                System.getProperty("java.class.path"),
+                TestWorkerJvm.classPath(),
                 FakeWorkerMain.class.getName(),
-                List.of());
+                TestWorkerJvm.options());
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {}

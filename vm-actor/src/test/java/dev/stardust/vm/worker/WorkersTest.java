@@ -294,9 +294,9 @@ class WorkersTest {
                 data.resolve("d".repeat(90)),
                 "node-1",
                 "cluster-1",
-                classPath(),
+                TestWorkerJvm.classPath(),
                 FakeWorkerMain.class.getName(),
-                List.of());
+                TestWorkerJvm.options());
         WorkerException e = assertThrows(WorkerException.class, () -> {
             workers = open(deep);
             create("a");
@@ -326,17 +326,13 @@ class WorkersTest {
                 data.resolve("workers"),
                 "node-1",
                 cluster,
-                classPath(),
+                TestWorkerJvm.classPath(),
                 FakeWorkerMain.class.getName(),
-                List.of(option),
+                TestWorkerJvm.options(option),
                 maxMachines,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
                 true);
-    }
-
-    private static String classPath() {
-        return System.getProperty("java.class.path");
     }
 
     private Workers open(WorkerSettings settings) throws Exception {
