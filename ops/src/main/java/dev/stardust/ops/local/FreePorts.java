@@ -1,6 +1,8 @@
 package dev.stardust.ops.local;
 
+import dev.stardust.cluster.background.Background;
 import java.io.IOException;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -26,21 +28,34 @@ public final class FreePorts {
     private static final int PORT_BASE_STEP = 100;
     private static final int PORT_BASES = 140;
 
+    private static final long CLAIM_MS = 60_000;
+
     private FreePorts() {}
 
     /**
-     * Returns a port base at which all ports of {@code nodes} nodes are free now. The search starts at random to avoid
-     * races.
+     * Returns a port base at which all ports of {@code nodes} nodes are free now. Other searches, also in other
+     * processes, skip it while the nodes start.
      */
     public static int findBase(int nodes) {
         int first = ThreadLocalRandom.current().nextInt(PORT_BASES);
         for (int n = 0; n < PORT_BASES; n++) {
             int base = FIRST_PORT_BASE + (first + n) % PORT_BASES * PORT_BASE_STEP;
-            if (free(base, nodes)) {
+            if (claim(base) && free(base, nodes)) {
                 return base;
             }
         }
         throw new IllegalStateException("no free ports at or above " + FIRST_PORT_BASE);
+    }
+
+    /** Binds the last port of the range, which no node uses, for a while. */
+    private static boolean claim(int base) {
+        try {
+            DatagramSocket marker = new DatagramSocket(base + PORT_BASE_STEP - 1, InetAddress.getLoopbackAddress());
+            Background.shared().after("port-claim", CLAIM_MS, marker::close);
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     private static boolean free(int base, int nodes) {
