@@ -66,7 +66,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- Not beside clusters that must settle in time: a lab machine takes a core or two. -->
+            <!-- One JVM, because its lab machines take a core or two. -->
             <id>linux</id>
             <goals>
               <goal>test</goal>

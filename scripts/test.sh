@@ -61,12 +61,12 @@ run_tests() { # test or soak, arguments
 test_all() {
   local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
   maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
+  [ -n "$soak" ] || maven+=(-Dsurefire.timeout=3600) # A test that hangs fails the run instead of blocking it.
   stage "the tests with Linux guests start in a second lane; its output is in ${log#"$root"/}"
   timed "commands with Linux guests" test_part linux-portable -DtempDir=surefire-beside -Dordinary.tests.none=true \
     -Dvmm.tests.none=true >"$log" 2>&1 &
   lane=$!
   if [ -z "$soak" ]; then
-    maven+=(-Dsurefire.timeout=2700) # A test that hangs fails the run instead of blocking it.
     timed "lint, in idle CPU time" when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
     lint=$!
   fi
@@ -79,12 +79,12 @@ test_all() {
   fi
   timed "Linux on the VMM" test_part linux -Dordinary.tests.none=true -Dvmm.tests.none=true || status=1
   timed "modules" test_part unit || status=1
-  maven+=(-Dlinux.tests.none=true)
-  [ -z "$soak" ] || wait "$lane" || status=1 # Long tests have too many nodes and guests to run beside each other.
-  timed "nodes, clusters and commands" test_part chaos || status=1
   stage "waiting for the second lane"
-  [ -n "$soak" ] || wait "$lane" || status=1
+  wait "$lane" || status=1
   grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
+  # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
+  maven+=(-Dlinux.tests.none=true)
+  timed "nodes, clusters and commands" test_part chaos || status=1
   # These kill hosts and wait for the cluster to recover, which other clusters would delay.
   timed "tests that run alone" test_part chaos -Dordinary.tests.none=true -Dalone.tests.none=false || status=1
   if [ -n "$lint" ]; then

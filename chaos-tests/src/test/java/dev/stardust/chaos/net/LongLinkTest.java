@@ -34,7 +34,7 @@ class LongLinkTest {
 
     @Test
     void aLossyLinkDeliversEverythingWithFewRetransmissions() throws Exception {
-        try (ShapedLink link = ShapedLink.create("sdlong", "10.213.9.", new ShapedLink.Shape(100, 50, 0.01));
+        try (ShapedLink link = ShapedLink.create("sdlong", "10.220.0.", new ShapedLink.Shape(100, 50, 0.01));
                 AeronDriver near = driverIn(link.first());
                 AeronDriver far = driverIn(link.second());
                 StreamTransport source =
