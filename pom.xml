@@ -440,7 +440,7 @@
 
   <profiles>
     <profile>
-      <!-- Only tells scripts/error-prone.sh where Error Prone is. -->
+      <!-- Provides Error Prone's class path for scripts/error-prone.sh. -->
       <id>lint</id>
       <dependencies>
         <dependency>

@@ -193,6 +193,7 @@ public final class StreamSender implements AutoCloseable {
     /** Closes the stream. Without a preceding {@link #finish}, the receiver treats it as broken. */
     @Override
     public void close() {
+        wakeDriver.run();
         publication.close();
     }
 

@@ -63,11 +63,12 @@ final class HostileCage implements AutoCloseable {
 
     void expectCanariesAlive() {
         byte[] found = new byte[GuestMemory.GUARD_BYTES];
+        byte[] intact = new byte[found.length];
+        Arrays.fill(intact, CANARY);
         for (long guard : guards()) {
             new UnsafeBuffer(guard, found.length).getBytes(0, found);
-            for (int i = 0; i < found.length; i++) {
-                HostileSubject.expect(found[i] == CANARY, "byte " + i + " of a guard was written");
-            }
+            int written = Arrays.mismatch(intact, found);
+            HostileSubject.expect(written < 0, "byte " + written + " of a guard was written");
         }
     }
 

@@ -64,7 +64,7 @@ final class StorageRuntime {
     StorageRuntime(Member member, ChunkPeers peers, Components components) throws IOException {
         Settings settings = member.settings();
         Path data = settings.data();
-        AesGcm.loadLibrary(); // It also hashes imported images.
+        AesGcm.loadLibrary(); // Imports hash with libgcrypt only once it is loaded.
         int datagramBytes = DatagramSize.of(InetAddress.getByName(settings.bind()), settings.mtu());
         aeron = components.add(AeronDriver.start(StartSpace.aeron(data), datagramBytes, Sockets::setOption));
         aeron.budget().limitTo((long) settings.bandwidthMibs() << 20);

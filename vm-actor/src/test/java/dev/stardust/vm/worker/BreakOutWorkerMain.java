@@ -1,7 +1,9 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.security.cipher.AesGcm;
+import dev.stardust.cluster.security.cipher.NativeSha256;
 import dev.stardust.hypervisor.libc.Libc;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,7 +33,9 @@ final class BreakOutWorkerMain {
                                 .create()
                                 .file()),
                         "loadCiphers",
-                        (arguments, vm, events) -> done(AesGcm.loadLibrary()),
+                        (arguments, vm, events) -> done(AesGcm.loadLibrary()
+                                && Sha256.end(NativeSha256.ifLoaded().orElseThrow())
+                                        .equals(Sha256.of(""))),
                         "collectGarbage",
                         (arguments, vm, events) -> done(collectGarbage()),
                         "crash",

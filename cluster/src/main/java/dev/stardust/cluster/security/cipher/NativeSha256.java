@@ -16,7 +16,7 @@ public final class NativeSha256 extends MessageDigest {
     private static final int ALGORITHM = 8;
     private static final int DIGEST_BYTES = 32;
 
-    /** Heap data passes through this buffer, which holds nothing between calls. */
+    /** Heap data passes through this buffer. No call depends on its earlier content. */
     private static final ThreadLocal<ByteBuffer> PIECE =
             ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(16 << 10).order(ByteOrder.nativeOrder()));
 
