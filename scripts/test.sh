@@ -27,6 +27,7 @@ run_tests() { # test or soak, arguments
         ;;
     esac
   done
+  [ -n "$only" ] || : "${STARDUST_NEED_MEMORY_MIB:=6500}" # For both lanes and the lint.
   preflight test
   if [ "$only" = lint ]; then
     build # The dashboard's types come from the built API.
