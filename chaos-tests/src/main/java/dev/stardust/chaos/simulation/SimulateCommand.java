@@ -1,6 +1,8 @@
 package dev.stardust.chaos.simulation;
 
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.simulation.mirror.MirrorFlaw;
+import dev.stardust.chaos.simulation.mirror.MirrorSimulation;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -64,6 +66,7 @@ public final class SimulateCommand implements Callable<Integer> {
                 broken.size());
         boolean found = simulateBuckets();
         found &= simulateZones();
+        found &= simulateMirrors();
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<SimulationRun> shown = finds(bug);
             found &= shown.isPresent();
@@ -99,6 +102,34 @@ public final class SimulateCommand implements Callable<Integer> {
         boolean found = true;
         for (ZoneSimulation.Flaw flaw : EnumSet.complementOf(EnumSet.of(ZoneSimulation.Flaw.NONE))) {
             Optional<ZoneSimulation.Result> shown = ZoneSimulation.detect(flaw);
+            found &= shown.isPresent();
+            System.out.println("injected bug " + flaw + ": "
+                    + shown.map(run -> "detected with seed " + run.seed() + ", " + run.breach())
+                            .orElse("NOT FOUND"));
+        }
+        return broken.isEmpty() && found;
+    }
+
+    /** Returns whether no history lost an acknowledged write, and all injected flaws were detected. */
+    private boolean simulateMirrors() {
+        List<MirrorSimulation.Result> runs = LongStream.range(first, first + seeds)
+                .parallel()
+                .mapToObj(seed -> MirrorSimulation.run(seed, MirrorFlaw.NONE))
+                .toList();
+        List<MirrorSimulation.Result> broken =
+                runs.stream().filter(run -> !run.breach().isEmpty()).toList();
+        broken.forEach(run -> System.out.println("mirror seed " + run.seed() + ": " + run.breach()));
+        System.out.printf(
+                Locale.ROOT,
+                "%,d mirror simulations, %,d faults, %,d starts of a guest, %,d acknowledged flushes: %d violated an invariant%n",
+                seeds,
+                runs.stream().mapToLong(MirrorSimulation.Result::faults).sum(),
+                runs.stream().mapToLong(MirrorSimulation.Result::promotions).sum(),
+                runs.stream().mapToLong(MirrorSimulation.Result::flushes).sum(),
+                broken.size());
+        boolean found = true;
+        for (MirrorFlaw flaw : EnumSet.complementOf(EnumSet.of(MirrorFlaw.NONE))) {
+            Optional<MirrorSimulation.Result> shown = MirrorSimulation.detect(flaw);
             found &= shown.isPresent();
             System.out.println("injected bug " + flaw + ": "
                     + shown.map(run -> "detected with seed " + run.seed() + ", " + run.breach())

@@ -245,9 +245,12 @@ final class TargetDriver {
 
     private CompletionStage<VmRecord> started(WorkerCommand.ResumeTarget command) {
         Attempt attempt = command.attempt();
-        return copies.lookup(attempt.vm()).thenApply(record -> record.orElseThrow(
-                        () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
-                .startedFor(attempt.id(), command.epoch()));
+        return copies.lookup(attempt.vm())
+                .thenApply(record -> record.orElseThrow(
+                                () -> new IllegalStateException("this host has no record of VM " + attempt.vm()))
+                        .startedFor(attempt.id(), command.epoch()))
+                .thenCompose(record ->
+                        copies.withVolumes(moving -> moving.arrived(record)).thenApply(ready -> record));
     }
 
     /** An incoming VM ignores status updates from its machine, so send the current status again. */

@@ -87,6 +87,7 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
             stopHashing();
             closePart();
         }
+        hold.awaitCopies(move.mirrors(await(host.catalog().current())));
         hold.store();
         checkCancelled();
         await(host.catalog().change("recording a move", move::commit));

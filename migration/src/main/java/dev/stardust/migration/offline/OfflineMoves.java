@@ -172,7 +172,7 @@ public final class OfflineMoves {
         try {
             // A snapshot or a deduplication pass may replace a disk's files while they are read.
             List<MovedData.Part> parts =
-                    RetryPolicy.IMMEDIATE.call(e -> true, () -> host.data().list(vms, volumes));
+                    RetryPolicy.IMMEDIATE.call(e -> true, () -> host.data().list(vms, volumes, List.of()));
             return Optional.of(parts.stream().mapToLong(MovedData.Part::blocks).sum() * DeltaVolume.BLOCK_BYTES);
         } catch (IOException | RuntimeException e) {
             return Optional.empty();

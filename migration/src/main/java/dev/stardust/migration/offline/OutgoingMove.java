@@ -76,7 +76,11 @@ final class OutgoingMove extends MoveSide {
         }
         List<VmRecord> records = hold.takeOutgoing(restarts, targetName);
         timers.every(0, RetryPolicy.STEADY.delayMs(), "showing the progress of a move", this::describe);
-        parts = host.data().list(move.vms().keySet(), move.volumes());
+        parts = host.data()
+                .list(
+                        move.vms().keySet(),
+                        move.volumes(),
+                        move.mirrors(await(host.catalog().current())));
         checkCancelled();
         StreamTransport transport = resources.add(host.streams().get());
         StreamReceiver replies = resources.add(transport.openReceiver());

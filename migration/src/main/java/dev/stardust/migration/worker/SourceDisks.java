@@ -40,9 +40,12 @@ final class SourceDisks implements AutoCloseable {
         }
     }
 
-    /** Returns the volume of a writable disk; otherwise null. */
+    /** Returns the volume of a writable disk, unless the target has a standby copy of it; otherwise null. */
     static MachineDisk writable(BlockBackend backend) {
-        return backend instanceof VolumeBlockBackend b && b.volume() instanceof MachineDisk disk && disk.isWritable()
+        return backend instanceof VolumeBlockBackend b
+                        && !b.isMirrored()
+                        && b.volume() instanceof MachineDisk disk
+                        && disk.isWritable()
                 ? disk
                 : null;
     }

@@ -1,5 +1,8 @@
 package dev.stardust.ops.api;
 
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Optional;
@@ -28,5 +31,10 @@ public interface Door {
     /** Internal: not part of the supported API. */
     default AccessControl access() {
         return new AccessControl() {};
+    }
+
+    /** Takes over a connection of another host's mirror, or closes its {@code owner}. Internal: not part of the supported API. */
+    default void acceptMirror(SocketChannel socket, Closeable owner, byte mode) throws IOException {
+        owner.close();
     }
 }

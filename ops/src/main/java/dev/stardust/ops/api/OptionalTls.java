@@ -42,7 +42,7 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
                 server,
                 /* acceptors= */ 1,
                 /* selectors= */ 1,
-                new DetectorConnectionFactory(new OptionalTls(door)),
+                new DetectorConnectionFactory(new OptionalTls(door), new MirrorConnections(door)),
                 new HttpConnectionFactory(http));
         connector.setHost(host);
         connector.setPort(port);

@@ -11,8 +11,10 @@ import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
+import dev.stardust.scheduler.placement.StandbyPlan;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -96,9 +98,25 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
                                         all(plan.volumes().stream()
                                                 .map(step -> withPercent(
                                                         picture, host, step, MoveEntry.nameOfVolume(step.vm())))),
-                                        (vms, volumes) -> new Drain(picture.hostName(host), deadline, vms, volumes));
+                                        (vms, volumes) -> new Drain(
+                                                picture.hostName(host),
+                                                deadline,
+                                                vms,
+                                                withStandbys(picture, host, volumes)));
                     });
         });
+    }
+
+    private static List<Leaving> withStandbys(Picture picture, String host, List<Leaving> volumes) {
+        Stream<Leaving> standbys = StandbyPlan.leaving(picture, host).stream()
+                .map(name -> new Leaving(
+                        DiskReplicas.parse(name)
+                                .map(disk -> disk.vm() + "/disk-" + disk.number())
+                                .orElse(name),
+                        "busy",
+                        "",
+                        "its standby copy is being replaced on another host"));
+        return Stream.concat(volumes.stream(), standbys).toList();
     }
 
     private static CompletableFuture<List<Leaving>> all(Stream<CompletionStage<Leaving>> stages) {

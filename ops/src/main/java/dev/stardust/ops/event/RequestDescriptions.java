@@ -105,6 +105,7 @@ public final class RequestDescriptions {
             Map.entry(Volumes.IMPORT, "import volume %s"),
             Map.entry(Moves.VOLUME, "move volume %s"),
             Map.entry(Volumes.RESET, "reset volume %s"),
+            Map.entry(Volumes.UPDATE, "update volume %s"),
             Map.entry(Volumes.RESIZE, "resize volume %s"));
 
     /** The requests whose name is that of a VM. */

@@ -14,6 +14,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.placement.StandbyPlan;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -229,7 +230,7 @@ public final class HostShutdown implements AutoCloseable {
         }
     }
 
-    /** Whether a VM is moving, or is about to. */
+    /** Whether a VM is moving or is about to, or another host is catching up with one of the last good copies of a disk. */
     private boolean isDraining() {
         Picture picture = catalog.now();
         if (picture.find(Kind.DRAINS, hostId).isEmpty() || liveness.isCutOff()) {
@@ -237,7 +238,8 @@ public final class HostShutdown implements AutoCloseable {
         }
         Map<String, VmView> views = views();
         return views.values().stream().anyMatch(view -> view.in(VmState.INCOMING, VmState.OUTGOING))
-                || DrainPlanner.hasMovesLeft(picture, hostId, views);
+                || DrainPlanner.hasMovesLeft(picture, hostId, views)
+                || !StandbyPlan.catchingUpWith(picture, hostId).isEmpty();
     }
 
     /** A sleeping VM is on disk, and survives the reboot. */

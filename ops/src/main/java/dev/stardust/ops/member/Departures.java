@@ -18,9 +18,12 @@ import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.VolumeRemoval;
+import dev.stardust.scheduler.placement.StandbyPlan;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LeftBehind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
 import java.io.IOException;
@@ -47,6 +50,8 @@ public record Departures(Member member) {
     /** The source of any migration keeps its copy briefly after the commit. */
     private static final RetryPolicy RELEASE = RetryPolicy.POLL.withinSeconds(20);
 
+    private static final RetryPolicy STANDBY_WAIT = RetryPolicy.POLL.withinSeconds(60);
+
     /** The VMs and volumes that are placed on one host. */
     public record Held(List<String> vms, List<String> volumes) {
         static Held on(Picture picture, String host) {
@@ -59,15 +64,25 @@ public record Departures(Member member) {
                             .toList());
         }
 
-        /** Leaves out replicated volumes, which any host can recreate, and volumes that a second host has. */
-        Held withoutCopies(Picture picture) {
+        /** Leaves out replicated volumes, which other hosts have, and volumes that a second host has. */
+        Held withoutCopies(Picture picture, String host) {
             return new Held(
                     vms,
                     volumes.stream()
-                            .filter(volume ->
-                                    picture.find(Kind.REPLICAS, volume).isEmpty()
-                                            && picture.volumes().get(volume).copyOn() == null)
+                            .filter(volume -> !hasOtherCopy(picture, volume, host)
+                                    && picture.volumes().get(volume).copyOn() == null)
                             .toList());
+        }
+
+        /** A host that is down may return, and a mirror whose hosts have yet to report to a recovery may have any copy. */
+        private static boolean hasOtherCopy(Picture picture, String volume, String host) {
+            return picture.find(Kind.REPLICAS, volume).isPresent()
+                    || picture.find(Kind.MIRRORS, volume)
+                            .filter(mirror -> !mirror.isCurrent(Mirrors.era(picture))
+                                    || mirror.inSyncHosts().stream()
+                                            .anyMatch(other -> !other.equals(host)
+                                                    && picture.hosts().containsKey(other)))
+                            .isPresent();
         }
 
         void requireNone(String host, String remedy) {
@@ -118,7 +133,7 @@ public record Departures(Member member) {
         String host = picture.hostNamed(name);
         requireDown(picture, host);
         picture.requireUpgraded();
-        Held lost = Held.on(picture, host).withoutCopies(picture);
+        Held lost = Held.on(picture, host).withoutCopies(picture, host);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "restart its node, or add --force to delete them with the host");
             requireNoMigratingVmRuns(picture, host);
@@ -156,7 +171,10 @@ public record Departures(Member member) {
             if (entry.copyOn() != null && entry.isOn(host)) {
                 write(ReadOnlyCopy.without(remaining, volume, host));
             } else if (entry.host().equals(host) && !lost.volumes().contains(volume)) {
-                write(List.of(Kind.VOLUMES.put(volume, entry.movedTo(heir))));
+                String standby = Mirrors.survivors(remaining, volume).stream()
+                        .findFirst()
+                        .orElse(heir);
+                write(List.of(Kind.VOLUMES.put(volume, entry.movedTo(standby))));
             }
         });
         write(forgetting(picture, host));
@@ -259,6 +277,7 @@ public record Departures(Member member) {
         others.remove(self);
         long bytes = member.store().stats().storedBytes();
         try {
+            requireOtherStandbys(self);
             // Copy while this host still serves reads, then once more for the chunks that arrived in the meantime.
             new CopyPass(member.chunks(), member.chunks().currentRing(), others, 0)
                     .run((done, total) -> progress.bytes((long) ((double) bytes * done / Math.max(1, total)), bytes));
@@ -277,6 +296,17 @@ public record Departures(Member member) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     Causes.text(e) + ". This host stays in the cluster: run 'stardust node leave' again");
+        }
+    }
+
+    /** The drain makes other hosts replace this host's standby copies. */
+    private void requireOtherStandbys(String self) throws IOException {
+        if (!STANDBY_WAIT.await(() -> StandbyPlan.dependingOn(current(), self).isEmpty())) {
+            throw new IOException("other hosts have no copies in sync yet of "
+                    + StandbyPlan.dependingOn(current(), self).stream()
+                            .map(DiskReplicas::describe)
+                            .collect(Collectors.joining(", "))
+                    + ". Wait for them with 'stardust drain " + current().hostName(self) + " --watch'");
         }
     }
 

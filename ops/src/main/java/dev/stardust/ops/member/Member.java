@@ -28,6 +28,7 @@ import dev.stardust.ops.host.SelfTestRuntime;
 import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.store.CheckRoots;
 import dev.stardust.ops.store.DiskSpaceMonitor;
+import dev.stardust.ops.store.MirrorCheck;
 import dev.stardust.ops.store.StoreChecks;
 import dev.stardust.ops.store.SurplusChunks;
 import dev.stardust.ops.tier.HostTiers;
@@ -45,6 +46,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.guest.SecretStore;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.selftest.SelfTestResult;
 import dev.stardust.vm.worker.HostMemory;
@@ -192,11 +194,20 @@ public final class Member implements AutoCloseable {
         components.add(this::releaseLease);
         Components.await("joining the chunk ring", lease.joinRing());
 
-        vms.startClusterNetwork();
+        vms.followClusterState();
         keepers.startBeforeActors(registry, chunks(), data);
         CheckRoots checkRoots = new CheckRoots(hostId, data, catalog, registry, hosts);
         SurplusChunks surplusChunks = new SurplusChunks(catalog, chunks(), tiers(), checkRoots, chunkPlacement);
-        checks = new StoreChecks(data, catalog, chunks(), tiers(), keepers.events(), io, checkRoots, surplusChunks);
+        checks = new StoreChecks(
+                data,
+                catalog,
+                chunks(),
+                tiers(),
+                keepers.events(),
+                io,
+                checkRoots,
+                surplusChunks,
+                new MirrorCheck(mirrors()));
         NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
                 self,
@@ -301,6 +312,16 @@ public final class Member implements AutoCloseable {
     /** Internal: not part of the supported API. */
     public StoreChecks checks() {
         return checks;
+    }
+
+    /** Internal: not part of the supported API. */
+    public HostMirrors mirrors() {
+        return vms.replicas().mirrors();
+    }
+
+    /** Returns null in a cluster without TLS. */
+    Credentials credentials() {
+        return credentials;
     }
 
     Replicas replicas() {

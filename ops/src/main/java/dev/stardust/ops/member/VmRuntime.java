@@ -17,6 +17,7 @@ import dev.stardust.ops.host.SelfTestRuntime;
 import dev.stardust.ops.launch.Installation;
 import dev.stardust.ops.rights.WorkerGroups;
 import dev.stardust.scheduler.host.CatalogCare;
+import dev.stardust.scheduler.placement.StandbyPlan;
 import dev.stardust.vm.actor.ChunkBaseSaver;
 import dev.stardust.vm.actor.Consoles;
 import dev.stardust.vm.actor.Drivers;
@@ -44,6 +45,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.mirror.host.PeerPort;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.persistence.MemoryHost;
@@ -176,8 +178,15 @@ final class VmRuntime {
         movingDisks =
                 new MovingDisks(vmHost, storage.chunks(), catalog, components.add(new KeptDisks(data, catalog::now)));
         components.add(() -> postCopies.ifPresent(PostCopies::close));
-        replicas = components.add(
-                new Replicas(hostId, catalog, storage.chunks(), vmHost, saver, DataLayout.temporary(data)));
+        replicas = components.add(new Replicas(
+                hostId,
+                catalog,
+                storage.chunks(),
+                vmHost,
+                saver,
+                DataLayout.temporary(data),
+                new Replicas.Mirroring(new PeerPort(member.credentials()), StandbyPlan::of, () -> member.keepers()
+                        .events())));
         storage.machineEvents().onOutbox(replicas::look);
     }
 
@@ -225,9 +234,10 @@ final class VmRuntime {
     }
 
     /** Starts to follow the cluster state, once this node's view of it is current. */
-    void startClusterNetwork() throws IOException, InterruptedException {
+    void followClusterState() throws IOException, InterruptedException {
         Components.await("reading the cluster state", member.catalog().current());
         clusterNetwork.start();
+        replicas.mirrors().start();
     }
 
     LocalDisks localDisks() {

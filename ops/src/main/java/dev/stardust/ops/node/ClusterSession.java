@@ -26,6 +26,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -218,6 +219,10 @@ final class ClusterSession implements AutoCloseable {
     }
 
     /** Returns the running member's catalog. Waits and fails like {@link #member}. */
+    Optional<HostMirrors> mirrors() {
+        return currentMember().map(Member::mirrors);
+    }
+
     Catalog catalog() {
         return member().catalog();
     }

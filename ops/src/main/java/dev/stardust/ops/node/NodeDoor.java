@@ -13,7 +13,10 @@ import dev.stardust.ops.api.AccessControl;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Door;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.vm.mirror.host.HostMirrors;
+import java.io.Closeable;
 import java.io.IOException;
+import java.nio.channels.SocketChannel;
 import java.security.cert.X509Certificate;
 import java.util.Objects;
 import java.util.Optional;
@@ -89,5 +92,15 @@ final class NodeDoor implements Door {
     @Override
     public boolean takesPlainText() {
         return keys.stage().takesPlainText() && settings.insecure();
+    }
+
+    @Override
+    public void acceptMirror(SocketChannel socket, Closeable owner, byte mode) throws IOException {
+        Optional<HostMirrors> mirrors = session.mirrors();
+        if (mirrors.isPresent()) {
+            mirrors.get().accept(socket, owner, mode);
+        } else {
+            owner.close();
+        }
     }
 }

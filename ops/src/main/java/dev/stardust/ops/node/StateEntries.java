@@ -14,6 +14,7 @@ import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
 import java.io.ByteArrayInputStream;
@@ -98,6 +99,7 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.ARRIVALS,
                 Kind.VOLUMES,
                 Kind.REPLICAS,
+                Kind.MIRRORS,
                 Kind.MEMORIES,
                 Kind.SECRETS,
                 Kind.SECRET_VERSIONS,
@@ -119,7 +121,9 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.GUARDS);
         return without(key -> isOf(key, outdated))
                 .with(newer, living)
-                .with(newer.without(key -> !key.equals(subnet)), List.of(Kind.SETTINGS))
+                .with(
+                        newer.without(key -> !key.equals(subnet) && !key.equals(Kind.SETTINGS.key(Mirrors.ERA))),
+                        List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(BucketState.PREFIX)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }
@@ -274,6 +278,10 @@ record StateEntries(Map<String, String> values, long revision) {
                 .forEach((name, volume) -> next.put(
                         Kind.VOLUMES.key(name),
                         Kind.VOLUMES.write(volume.withId(null).withCopyOn(hostOfUsedCopy(picture, name)))));
+        // The copies of each mirror must report before any is promoted, because the entries may be out of date.
+        next.put(
+                Kind.SETTINGS.key(Mirrors.ERA),
+                Kind.SETTINGS.write(Long.toString(Mirrors.nextEra(picture, Instant.now()))));
         Stream.concat(hosts.stream(), picture.hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         List<List<Op>> parts = parts(next);
@@ -321,7 +329,10 @@ record StateEntries(Map<String, String> values, long revision) {
                         .filter(volume -> !hosts.contains(
                                         picture.volumes().get(volume).host())
                                 && hosts.stream().noneMatch(host -> host.equals(hostOfUsedCopy(picture, volume)))
-                                && picture.find(Kind.REPLICAS, volume).isEmpty())
+                                && picture.find(Kind.REPLICAS, volume).isEmpty()
+                                && picture.find(Kind.MIRRORS, volume).stream()
+                                        .flatMap(mirror -> mirror.inSyncHosts().stream())
+                                        .noneMatch(hosts::contains))
                         .toList(),
                 List.copyOf(picture.all(Kind.TOKENS).keySet()));
     }

@@ -176,6 +176,7 @@ public final class Upkeep {
      * @param lostChunks the number of lost chunks of this host's shards and local disks
      * @param lost up to 500 objects with lost chunks
      * @param problem why the check is incomplete, or empty
+     * @param mismatches the replicated volumes and disks of this host whose copies differ without a majority, one text each
      */
     public record HostCheck(
             String host,
@@ -185,7 +186,26 @@ public final class Upkeep {
             long surplusBytes,
             long lostChunks,
             List<String> lost,
-            String problem) {}
+            String problem,
+            List<String> mismatches) {
+        /** Older nodes compare no replicated disks. */
+        public HostCheck {
+            mismatches = mismatches == null ? List.of() : mismatches;
+        }
+
+        /** Creates a result without mismatches. */
+        public HostCheck(
+                String host,
+                long readBytes,
+                long damaged,
+                long restored,
+                long surplusBytes,
+                long lostChunks,
+                List<String> lost,
+                String problem) {
+            this(host, readBytes, damaged, restored, surplusBytes, lostChunks, lost, problem, List.of());
+        }
+    }
 
     /**
      * A cluster setting and its value.

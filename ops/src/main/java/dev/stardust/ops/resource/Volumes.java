@@ -62,6 +62,14 @@ public final class Volumes {
             .asJob()
             .forOperators();
 
+    public static final Operation<Update, Volume> UPDATE = Operation.post(
+                    "/volumes/{volume}/update",
+                    Update.class,
+                    Volume.class,
+                    "Make a volume replicated or local, or set its minimum of copies.")
+            .asJob()
+            .forOperators();
+
     private Volumes() {}
 
     /**
@@ -87,8 +95,8 @@ public final class Volumes {
     /**
      * The state of a volume's copies.
      *
-     * @param state of a local volume {@code single} or {@code unavailable}; of a replicated volume {@code pending}, {@code
-     *     healthy}, {@code syncing} or {@code degraded}
+     * @param state of a local volume {@code single} or {@code unavailable}; a replicated volume can also be {@code pending},
+     *     {@code healthy}, {@code syncing} or {@code degraded}
      */
     public record CopyState(
             @OneOf({"single", "unavailable", "pending", "healthy", "syncing", "degraded"}) String state,
@@ -170,4 +178,11 @@ public final class Volumes {
 
     /** A request to grow a volume to a size such as 2GiB. */
     public record Resize(@Needed String size) {}
+
+    /**
+     * A request to change a volume. A missing field stays as it is.
+     *
+     * @param minCopies 1 to let flushes complete on a single host while no standby is in sync, or 2
+     */
+    public record Update(@OneOf({"local", "replicated"}) String durability, Integer minCopies) {}
 }

@@ -23,6 +23,7 @@ record VolumeRoutes(VolumeService volumes, VolumeImporter importer, VolumeCloner
                 .on(Volumes.EXPORT, call -> volumes.export(call.word("volume")))
                 .on(Volumes.CLONE, call -> cloner.createClones(call.word("volume"), call.body()))
                 .on(Volumes.IMPORT, call -> importer.importFile(call.word("volume"), call.body(), call.job()))
+                .on(Volumes.UPDATE, call -> volumes.update(call.word("volume"), call.body()))
                 .on(Volumes.RESET, call -> restorer.reset(call.word("volume"), call.body()))
                 .on(
                         Volumes.RESIZE,

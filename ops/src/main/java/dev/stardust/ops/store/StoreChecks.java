@@ -83,6 +83,7 @@ public final class StoreChecks implements AutoCloseable {
     private final FileExecutor io;
     private final CheckRoots checkRoots;
     private final SurplusChunks surplusChunks;
+    private final MirrorCheck mirrors;
     private final Lane lane = Background.shared().lane("store-check");
     private final Lane watch = Background.shared().lane("store-check-watch");
     private final Map<String, CompletableFuture<Upkeep.HostCheck>> requested = new LinkedHashMap<>();
@@ -104,7 +105,9 @@ public final class StoreChecks implements AutoCloseable {
             EventLog eventLog,
             FileExecutor io,
             CheckRoots checkRoots,
-            SurplusChunks surplusChunks) {
+            SurplusChunks surplusChunks,
+            MirrorCheck mirrors) {
+        this.mirrors = mirrors;
         this.data = data;
         this.catalog = catalog;
         this.chunkNode = chunkNode;
@@ -181,7 +184,7 @@ public final class StoreChecks implements AutoCloseable {
                 requested.remove(requested.keySet().iterator().next());
             }
             requested.put(
-                    id, CompletableFuture.supplyAsync(() -> FileExecutor.call(() -> check(newCheck(0), 0)), lane));
+                    id, CompletableFuture.supplyAsync(() -> FileExecutor.call(() -> check(newCheck(0), 0, 0)), lane));
             cancelBackground();
         }
         return requested.get(id);
@@ -190,9 +193,13 @@ public final class StoreChecks implements AutoCloseable {
     private synchronized Optional<StoreCheck> newBackground(Picture picture) {
         backgroundSettings = settings(picture);
         background = requested.values().stream().allMatch(CompletableFuture::isDone)
-                ? newCheck(Long.parseLong(ClusterSetting.SCRUB_RATE.in(picture)) << 20)
+                ? newCheck(scrubBytesPerSecond(picture))
                 : null;
         return Optional.ofNullable(background);
+    }
+
+    private static long scrubBytesPerSecond(Picture picture) {
+        return Long.parseLong(ClusterSetting.SCRUB_RATE.in(picture)) << 20;
     }
 
     private StoreCheck newCheck(long bytesPerSecond) {
@@ -208,7 +215,7 @@ public final class StoreChecks implements AutoCloseable {
                 && Math.abs(nowMs - progress.finishedMs()) >= afterMs) {
             newBackground(picture).ifPresent(check -> {
                 try {
-                    check(check, progress.nextSegment());
+                    check(check, progress.nextSegment(), scrubBytesPerSecond(picture));
                 } catch (IOException e) {
                     LOG.info("the check of the chunks was interrupted: {}", e.getMessage());
                 }
@@ -238,12 +245,13 @@ public final class StoreChecks implements AutoCloseable {
     }
 
     /** Returns null if the check was cancelled. */
-    private Upkeep.HostCheck check(StoreCheck check, int from) throws IOException {
+    private Upkeep.HostCheck check(StoreCheck check, int from, long bytesPerSecond) throws IOException {
         check.scrub(from, segment -> save(new Progress(progress.finishedMs(), segment + 1, progress.lostObjects())));
+        MirrorCheck.Result compared = mirrors.run(bytesPerSecond, check::isCancelled);
         if (check.isCancelled()) {
             return null;
         }
-        Upkeep.HostCheck result = check.finish();
+        Upkeep.HostCheck result = compared.addedTo(check.finish());
         if (result.problem().isEmpty()) {
             save(new Progress(System.currentTimeMillis(), 0, result.lost().size()));
         } else {

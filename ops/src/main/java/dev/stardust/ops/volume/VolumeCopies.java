@@ -3,30 +3,27 @@ package dev.stardust.ops.volume;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.ops.resource.Volumes.CopyState;
 import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * Derives a volume's durability and the health of its replicas from the cluster state. The replicas are ordinary
- * chunks, so they are complete when the cluster's chunk replication is complete.
+ * Derives a volume's durability and the health of its copies from the cluster state.
  */
 record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, VolumeEntry volume) {
     static final String LOCAL = "local";
     static final String REPLICATED = "replicated";
 
-    /** The VM that writes to the volume decides. Without one, copies that an earlier VM made still count. */
     String durability() {
-        List<VolumeMount> writers = picture.usersOf(name).stream()
-                .flatMap(vm -> picture.vms().get(vm).spec().extras().volumes().stream())
-                .filter(mount -> mount.name().equals(name) && !mount.readOnly())
-                .toList();
-        boolean replicated = writers.isEmpty()
-                ? volume.replicated() != null || hasCopies()
-                : writers.stream().allMatch(mount -> mount.replicated() != null);
+        boolean replicated = volume.replicated() != null
+                || DiskReplicas.exists(picture, name)
+                || picture.usersOf(name).stream()
+                        .flatMap(vm -> picture.vms().get(vm).spec().extras().volumes().stream())
+                        .anyMatch(mount -> mount.name().equals(name) && mount.replicated() != null);
         return replicated ? REPLICATED : LOCAL;
     }
 
@@ -40,8 +37,25 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                             "the only copy is on host " + host + ", which "
                                     + picture.stateOf(volume.host()).words());
         }
-        if (!hasCopies()) {
-            return new CopyState("pending", "copies are created when a VM first writes to the volume");
+        return picture.find(Kind.MIRRORS, name)
+                .map(mirror -> new MirrorState(picture, name, mirror).state())
+                .orElseGet(
+                        () -> picture.find(Kind.REPLICAS, name).isPresent()
+                                ? stateOfReplica()
+                                : new CopyState(
+                                        "pending",
+                                        "copies are created once the volume has data and no VM writes to it, or when its VM starts"));
+    }
+
+    /** A replica is ordinary chunks, so it is complete when the cluster's chunk replication is. */
+    private CopyState stateOfReplica() {
+        if (Mirrors.areEnabled(picture)) {
+            return new CopyState(
+                    "syncing",
+                    "its copies are in the chunk store, and move to standby hosts once its VM stops or restarts");
+        }
+        if (picture.hosts().size() == 1) {
+            return new CopyState("single", "the cluster has only one host");
         }
         if (picture.living().size() < 2 || ring.isEmpty()) {
             return new CopyState("degraded", "only one host is alive, so there is no second copy");
@@ -68,9 +82,5 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
 
     private static String hosts(int count) {
         return (count == 2 ? "two" : Integer.toString(count)) + " hosts";
-    }
-
-    private boolean hasCopies() {
-        return picture.find(Kind.REPLICAS, name).isPresent();
     }
 }

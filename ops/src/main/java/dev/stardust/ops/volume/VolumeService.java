@@ -77,7 +77,7 @@ public record VolumeService(
         });
     }
 
-    private static boolean isReplicated(String durability) {
+    static boolean isReplicated(String durability) {
         if (durability != null
                 && !List.of(VolumeCopies.LOCAL, VolumeCopies.REPLICATED).contains(durability)) {
             throw new ClusterException(
@@ -85,6 +85,12 @@ public record VolumeService(
                     "durability must be local or replicated, not '" + Names.printable(durability) + "'");
         }
         return VolumeCopies.REPLICATED.equals(durability);
+    }
+
+    public CompletionStage<Volume> update(String name, Volumes.Update request) {
+        return new VolumeDurability(catalog.get(), contents)
+                .update(name, request)
+                .thenCompose(done -> get(name));
     }
 
     public CompletionStage<Named> remove(String name) {

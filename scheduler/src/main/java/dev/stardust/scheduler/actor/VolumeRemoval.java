@@ -62,7 +62,8 @@ public final class VolumeRemoval {
 
     /** Returns the operations that remove a volume from the cluster state. Its snapshots stay. */
     public static List<Op> forgetting(Picture picture, String name) {
-        List<Op> ops = new ArrayList<>(List.of(Kind.VOLUMES.delete(name), Kind.REPLICAS.delete(name)));
+        List<Op> ops = new ArrayList<>(
+                List.of(Kind.VOLUMES.delete(name), Kind.REPLICAS.delete(name), Kind.MIRRORS.delete(name)));
         ops.addAll(VolumeSnapshot.orphan(picture, name));
         return ops;
     }

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -113,10 +114,14 @@ public final class VolumePlan {
         return vm.with(vm.spec().withVolumes(sized));
     }
 
-    /** A volume that was created as replicated stays replicated, whatever the VM that writes to it specifies. */
+    /** A replicated volume stays replicated, whatever the VM that writes to it specifies. */
     private VolumeMount withDurability(VolumeMount mount) {
         VolumeEntry volume = there.get(mount.name());
-        return volume == null || volume.replicated() == null || mount.readOnly() ? mount : mount.withReplicas();
+        return volume == null
+                        || mount.readOnly()
+                        || (volume.replicated() == null && !DiskReplicas.exists(picture, mount.name()))
+                ? mount
+                : mount.withReplicas();
     }
 
     private int sizeMib(String volume) {

@@ -3,6 +3,7 @@ package dev.stardust.scheduler.placement;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.CpuFit;
 import dev.stardust.vm.catalog.LeftBehind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -48,6 +49,9 @@ public record Demand(
         Predicate<String> resumesOn) {
     /** The bonus for the host of the VM named by {@code with}. It outweighs any difference in load. */
     static final double BESIDE = 2;
+
+    /** The bonus for a host that has the VM's replicated data. It outweighs any difference in free memory. */
+    private static final double STANDBY = 1;
 
     public Demand {
         volumes = Set.copyOf(volumes);
@@ -110,6 +114,11 @@ public record Demand(
         Placement other = vm.ruled().with() == null
                 ? null
                 : picture.placements().get(vm.ruled().with());
+        Map<String, Double> liking = new HashMap<>();
+        Mirrors.hostsWithAll(picture, Mirrors.namesOf(vm.spec())).forEach(host -> liking.put(host, STANDBY));
+        if (other != null) {
+            liking.merge(other.host(), BESIDE, Double::sum);
+        }
         return new Demand(
                 name,
                 host -> Overcommit.needMib(picture, vm, host),
@@ -118,7 +127,7 @@ public record Demand(
                 vm.group(),
                 Set.of(),
                 vm.ruled(),
-                other == null ? Map.of() : Map.of(other.host(), BESIDE),
+                liking,
                 LeftBehind.hostsOf(picture, name),
                 host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)),
                 CpuNeed.of(picture, vm));

@@ -9,6 +9,7 @@ import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LeftBehind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -138,7 +139,7 @@ public final class FailoverPlan {
 
     /** Returns a step with the entry to start on another host. The entry is null if the VM cannot fail over. */
     private static Step restartStep(Picture picture, String vm, Placement from, Instant now) {
-        VmEntry entry = picture.vms().get(vm);
+        VmEntry entry = withReplicatedMounts(picture, picture.vms().get(vm));
         // The handover cancels the move of a stopped VM.
         boolean migrates = !picture.isRelocating(vm)
                 && picture.goingTo(vm).filter(picture.living()::contains).isPresent();
@@ -146,8 +147,12 @@ public final class FailoverPlan {
             return waits(vm, from, "its migration must be cancelled first");
         }
         boolean shutDown = picture.find(Kind.SHUTDOWNS, from.host()).isPresent();
-        if (shutDown && !DiskReplicas.of(picture, entry).keySet().containsAll(DiskReplicas.disksOf(entry.spec()))) {
-            return waits(vm, from, "its disks have no replica yet");
+        for (int disk : DiskReplicas.disksOf(entry.spec())) {
+            String name = DiskReplicas.name(entry.spec(), disk);
+            if ((shutDown || DiskReplicas.exists(picture, name))
+                    && !Mirrors.existsWithout(picture, name, from.host())) {
+                return waits(vm, from, "its disks have" + missingCopy(picture, name));
+            }
         }
         Optional<String> bound = volumeObstacle(picture, entry);
         if (bound.isPresent()) {
@@ -173,6 +178,19 @@ public final class FailoverPlan {
                 "",
                 entry.back(onReplicas(resizedLike(kept.back(latest), entry.spec()), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
+    }
+
+    /** A volume that has become replicated since the VM's creation is newer than the VM's snapshots too. */
+    private static VmEntry withReplicatedMounts(Picture picture, VmEntry entry) {
+        List<VolumeMount> mounts = entry.spec().extras().volumes().stream()
+                .map(mount -> !mount.readOnly()
+                                && picture.find(Kind.MIRRORS, mount.name()).isPresent()
+                        ? mount.withReplicas()
+                        : mount)
+                .toList();
+        return mounts.equals(entry.spec().extras().volumes())
+                ? entry
+                : entry.with(entry.spec().withVolumes(mounts));
     }
 
     /** A VM whose size or devices have changed since its snapshot keeps them, and boots from the snapshot's disks. */
@@ -202,12 +220,16 @@ public final class FailoverPlan {
             if (picture.usersOf(volume.name()).size() > 1) {
                 return Optional.of("other VMs also use its volume " + volume.name());
             }
-            if (volume.replicated() != null
-                    && picture.find(Kind.REPLICAS, volume.name()).isEmpty()) {
-                return Optional.of("its volume " + volume.name() + " has no replica yet");
+            String host = Mirrors.owner(picture, volume.name()).orElse("");
+            if (volume.replicated() != null && !Mirrors.existsWithout(picture, volume.name(), host)) {
+                return Optional.of("its volume " + volume.name() + " has" + missingCopy(picture, volume.name()));
             }
         }
         return Optional.empty();
+    }
+
+    private static String missingCopy(Picture picture, String name) {
+        return DiskReplicas.exists(picture, name) ? " no copy in sync on another living host" : " no replica yet";
     }
 
     /**

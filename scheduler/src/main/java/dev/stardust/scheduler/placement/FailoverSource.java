@@ -20,7 +20,7 @@ final class FailoverSource {
 
     private static String disks(Picture picture, VmEntry entry) {
         ResolvedSpec spec = entry.spec();
-        if (!DiskReplicas.of(picture, entry).isEmpty()) {
+        if (DiskReplicas.exist(picture, entry)) {
             return "the replicas of its disks";
         }
         if (spec.base() != null) {

@@ -6,6 +6,7 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
@@ -384,7 +385,10 @@ public record MovePlan(
     public static List<String> targetsOfVolume(Picture picture, List<HostView> hosts, String volume) {
         Optional<HostView> required = hostAwaiting(picture, volume).map(host -> HostView.find(hosts, host));
         if (required.isEmpty()) {
-            return targetsOfVolume(hosts, volume);
+            List<String> standbys = Mirrors.survivors(picture, volume);
+            return targetsOfVolume(hosts, volume).stream()
+                    .sorted(Comparator.comparing(host -> !standbys.contains(host)))
+                    .toList();
         }
         HostView host = required.get();
         if (host.closed().isPresent()) {

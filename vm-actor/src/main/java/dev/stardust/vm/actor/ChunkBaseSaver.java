@@ -12,6 +12,7 @@ import dev.stardust.vm.snapshot.Snapshotter;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks;
+import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.volume.VolumeContents;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.nio.file.Path;
@@ -28,6 +29,7 @@ public final class ChunkBaseSaver implements BaseSaver {
     private final Snapshotter snapshotter;
     private final VolumeContents volumes;
     private final BlockingTasks blocking;
+    private final HostServices services;
 
     /**
      * Creates a snapshotter.
@@ -39,6 +41,7 @@ public final class ChunkBaseSaver implements BaseSaver {
         this.snapshotter = new Snapshotter(data, chunks, new Host(host, logs), host.services().disks, blocking);
         this.volumes = new VolumeContents(host.services().disks.volumes(), chunks, () -> host.services().replicas);
         this.blocking = host.blocking();
+        this.services = host.services();
     }
 
     private record Host(LocalVmHost host, SerialLogs logs) implements SnapshotHost {
@@ -78,6 +81,14 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     @Override
     public CompletionStage<Saved> saveDisks(VmRecord vm, Keeping how) {
+        Optional<VmMirrors> mirrors =
+                services.mirrors().map(all -> new VmMirrors(all, vm.spec())).filter(VmMirrors::isAwayFromHome);
+        // The snapshot must begin on the caller's thread, so a disk that is still on its way is refused.
+        if (mirrors.isPresent()) {
+            return CompletableFuture.completedStage(
+                    Saved.failed(
+                            "its replicated disks are still being copied to this host: see 'stardust volume ls', and try again"));
+        }
         return snapshotter.saveDisks(vm.spec(), how).thenApply(snapshot -> saved(null, snapshot));
     }
 
@@ -109,6 +120,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                 case MAKE -> volumes.create(volume);
                 case REPLACE -> volumes.replace(volume);
                 case KEEP, GROW -> volumes.snapshot(volume);
+                case MAKE_LOCAL -> volumes.makeLocal(volume);
             };
         });
     }

@@ -6,6 +6,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.hotplug.ChangeJournal;
 import dev.stardust.vm.hotplug.HotplugHost;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.persistence.PersistentMemories;
@@ -27,6 +28,7 @@ import dev.stardust.vm.start.SpareMachines;
 import dev.stardust.vm.start.VmNetworks;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.volume.DiskReplicator;
+import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.volume.VolumeReplicator;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -70,6 +72,7 @@ public final class HostServices implements SpareMachines.Host {
     volatile Optional<PersistentMemories> persistent = Optional.empty();
     volatile Optional<VolumeReplicator> replicas = Optional.empty();
     volatile Optional<DiskReplicator> diskReplicas = Optional.empty();
+    private volatile Optional<HostMirrors> mirrors = Optional.empty();
 
     /** @param lazy null if saved memory is always fetched completely */
     HostServices(
@@ -109,6 +112,8 @@ public final class HostServices implements SpareMachines.Host {
         requests.mergePagesIf(rules::mergesPages);
         replicas = Optional.of(copies.replicator());
         diskReplicas = Optional.of(copies.disks());
+        mirrors = Optional.of(copies.mirrors());
+        disks.volumes().mirrorBy(copies.mirrors());
     }
 
     /** Connects the background work to the operation queues of the VMs. */
@@ -201,6 +206,10 @@ public final class HostServices implements SpareMachines.Host {
         return diskReplicas;
     }
 
+    public Optional<HostMirrors> mirrors() {
+        return mirrors;
+    }
+
     public HypervisorHistory history() {
         return history;
     }
@@ -276,6 +285,7 @@ public final class HostServices implements SpareMachines.Host {
                 journal,
                 replicas,
                 diskReplicas,
+                mirrors,
                 this::runningVms);
     }
 
@@ -315,12 +325,20 @@ public final class HostServices implements SpareMachines.Host {
             networks.detach(vm);
         }
         if (itsDisks) {
+            if (mirrors.isPresent()) {
+                VmMirrors.forgetDisks(mirrors.get(), vm, List.of());
+            }
             DiskLayers.clear(directory(vm));
         }
     }
 
+    /** While a VM uses the volume, the request only clears away files that a failover has outdated. */
     void deleteVolume(String volume) throws IOException {
-        disks.volumes().delete(volume);
+        if (mirrors.filter(all -> all.isUnused(volume)).isPresent()) {
+            disks.volumes().deleteContent(volume);
+        } else {
+            disks.volumes().delete(volume);
+        }
     }
 
     void discardSleep(String vm) throws IOException {

@@ -29,6 +29,11 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
         return host.hooks().handOver(vm, target);
     }
 
+    /** Prepares an incoming VM to resume, once its migration is committed. Internal: not part of the supported API. */
+    public CompletionStage<?> arrived(VmRecord vm) {
+        return host.hooks().arrived(move(vm));
+    }
+
     /** Resumes volume replication for a VM that continues on this host, possibly with a later epoch. */
     public CompletionStage<?> stays(VmRecord vm) {
         return host.hooks().moved(move(vm), true);

@@ -129,6 +129,11 @@ public interface VmHook {
         return CompletableFuture.completedStage(null);
     }
 
+    /** Runs on the target after the commit, before the guest resumes unless it has run ahead. */
+    default CompletionStage<?> arrived(Move move) {
+        return CompletableFuture.completedStage(null);
+    }
+
     /** Ends a migration on either host. If the VM does not stay, its files are deleted next. */
     default CompletionStage<?> moved(Move move, boolean stays) {
         return CompletableFuture.completedStage(null);

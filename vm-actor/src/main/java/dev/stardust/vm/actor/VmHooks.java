@@ -149,6 +149,11 @@ public final class VmHooks implements VmHook {
     }
 
     @Override
+    public CompletionStage<?> arrived(Move move) {
+        return chain(hook -> hook.arrived(move));
+    }
+
+    @Override
     public CompletionStage<?> moved(Move move, boolean stays) {
         return chain(hook -> hook.moved(move, stays));
     }

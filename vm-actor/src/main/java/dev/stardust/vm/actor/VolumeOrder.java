@@ -21,7 +21,9 @@ public record VolumeOrder(Verb verb, String volume, int sizeMib, String content,
         /** Replaces the volume's content. */
         REPLACE,
         /** Enlarges the volume to the given size. */
-        GROW
+        GROW,
+        /** Deletes the copies on other hosts. Internal: not part of the supported API. */
+        MAKE_LOCAL
     }
 
     /**

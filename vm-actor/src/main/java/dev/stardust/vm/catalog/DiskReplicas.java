@@ -4,11 +4,13 @@ import dev.stardust.cluster.registry.Op;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
- * Names the replicas of a VM's own disks in {@link Kind#REPLICAS}: {@code @VM/ID/DISK/IMAGE}. A replica thus never applies to
+ * Names a VM's own disks in {@link Kind#MIRRORS} and {@link Kind#REPLICAS}: {@code @VM/ID/DISK/IMAGE}. A replica thus never applies to
  * another VM of the same name, or to a disk of another image. Internal: not part of the supported API.
  */
 public final class DiskReplicas {
@@ -17,7 +19,19 @@ public final class DiskReplicas {
 
     private static final int IMAGE_DIGITS = 16;
 
+    /** The parts of a name. */
+    public record Disk(String vm, String vmId, int number) {}
+
     private DiskReplicas() {}
+
+    /** Returns empty for the name of a volume. */
+    public static Optional<Disk> parse(String name) {
+        if (!name.startsWith(PREFIX)) {
+            return Optional.empty();
+        }
+        String[] parts = name.substring(PREFIX.length()).split("/", -1);
+        return Optional.of(new Disk(parts[0], parts[1], Integer.parseInt(parts[2])));
+    }
 
     public static String name(ResolvedSpec vm, int disk) {
         String image = vm.disks().get(disk).origin();
@@ -48,16 +62,28 @@ public final class DiskReplicas {
         return replicas;
     }
 
-    /** Returns the operations that delete all replicas of a VM's disks. */
+    /** Whether any disk of a VM has a mirror or a replica. */
+    public static boolean exist(Picture picture, VmEntry vm) {
+        return IntStream.range(0, vm.spec().disks().size()).anyMatch(disk -> exists(picture, name(vm.spec(), disk)));
+    }
+
+    /** Whether a disk or volume has a mirror or a replica. */
+    public static boolean exists(Picture picture, String name) {
+        return picture.find(Kind.MIRRORS, name).isPresent()
+                || picture.find(Kind.REPLICAS, name).isPresent();
+    }
+
+    /** Returns the operations that delete all replicas and mirrors of a VM's disks. */
     public static List<Op> deleteAll(Picture picture, String vm) {
-        return picture.namesUnder(Kind.REPLICAS, prefixOf(vm)).stream()
-                .map(Kind.REPLICAS::delete)
+        return Stream.of(Kind.REPLICAS, Kind.MIRRORS)
+                .flatMap(kind -> picture.namesUnder(kind, prefixOf(vm)).stream().map(kind::delete))
                 .toList();
     }
 
     /** Names the volume or disk of a replica, for messages. */
     public static String describe(String replica) {
-        String[] parts = replica.substring(1).split("/", -1);
-        return replica.startsWith(PREFIX) ? "disk " + parts[2] + " of VM " + parts[0] : "volume " + replica;
+        return parse(replica)
+                .map(disk -> "disk " + disk.number() + " of VM " + disk.vm())
+                .orElse("volume " + replica);
     }
 }

@@ -108,8 +108,11 @@ public record HostEntry(
     /** The level that adds pending moves. Internal: not part of the supported API. */
     public static final int MOVES_LEVEL = 19;
 
+    /** Adds mirrors of replicated volumes and disks. Internal: not part of the supported API. */
+    public static final int MIRROR_LEVEL = 20;
+
     /** The feature level of this version. */
-    public static final int LEVEL = MOVES_LEVEL;
+    public static final int LEVEL = MIRROR_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

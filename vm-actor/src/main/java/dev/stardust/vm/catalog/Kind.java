@@ -65,6 +65,9 @@ public final class Kind<T> {
 
     public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<MirrorEntry> MIRRORS = json("mirrors/", MirrorEntry.class);
+
     public static final Kind<MemoryEntry> MEMORIES = json("memories/", MemoryEntry.class);
 
     /** The number of VMs in each deployment's file, as JSON. */
@@ -172,6 +175,7 @@ public final class Kind<T> {
             LEFT_BEHIND,
             RECLAIMS,
             REPLICAS,
+            MIRRORS,
             MEMORIES,
             DEPLOYMENTS,
             REVISIONS,

@@ -169,6 +169,16 @@ public record OfflineMove(
         return all;
     }
 
+    /** Returns the mirrors whose standby copy the target takes over, so that the move sends none of their blocks. */
+    public List<String> mirrors(Picture picture) {
+        Stream<String> disks = vms.keySet().stream()
+                .flatMap(vm -> picture.namesUnder(Kind.MIRRORS, DiskReplicas.prefixOf(vm)).stream());
+        return copies
+                ? List.of()
+                : Stream.concat(disks, volumes.stream().filter(picture.all(Kind.MIRRORS)::containsKey))
+                        .toList();
+    }
+
     /** Returns the transaction that creates the reservations, or renews them. */
     public Change<Void> reserve(Picture picture) {
         return new Change<>(

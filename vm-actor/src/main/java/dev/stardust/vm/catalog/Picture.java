@@ -208,6 +208,11 @@ public final class Picture {
         return revisions.getOrDefault(kind.key(name), 0L);
     }
 
+    /** Returns the revision of the last change. Internal: not part of the supported API. */
+    public long revision() {
+        return revision;
+    }
+
     public Map<String, HostEntry> hosts() {
         return all(Kind.HOSTS);
     }
@@ -457,6 +462,10 @@ public final class Picture {
 
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */
     public Optional<String> unfit(VmEntry vm, String host) {
+        if (!hasLevel(host, HostEntry.MIRROR_LEVEL)
+                && Mirrors.namesOf(vm.spec()).stream().anyMatch(all(Kind.MIRRORS)::containsKey)) {
+            return Optional.of("runs an older Stardust that cannot open its replicated disks");
+        }
         return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec())).or(() -> vm.spec()
                 .clusterInterface()
                 .flatMap(member -> find(Kind.ROUTERS, host))

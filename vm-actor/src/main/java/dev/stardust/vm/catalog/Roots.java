@@ -55,6 +55,7 @@ public final class Roots {
             Kind.GC_STATS,
             Kind.LEFT_BEHIND,
             Kind.RECLAIMS,
+            Kind.MIRRORS,
             Kind.DEPLOYMENTS,
             Kind.REVISIONS,
             Kind.ROLLOUTS,

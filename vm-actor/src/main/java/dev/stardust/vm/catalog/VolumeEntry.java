@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
@@ -18,12 +19,13 @@ import java.util.stream.Stream;
  * @param sizeMib its size in MiB
  * @param origin the manifest of its initial content, or null if it started empty
  * @param unfilled true until the host has the initial content; else null
- * @param replicated true if it was created as replicated, which applies to every VM that writes to it; else null
+ * @param replicated true if it is replicated, which applies to every VM that writes to it; else null
  * @param mountable true if the cluster created its file system and no VM could write to it since, so that a host may
  *     mount it for a container; else null
  * @param id distinguishes the volume from earlier volumes of its name; null if an older version wrote the entry
  * @param copyOn id of a second host that has the same content while the volume's readers migrate; else null. See
  *     {@link ReadOnlyCopy}
+ * @param minCopies 1 if a replicated volume may continue on a single copy; else null
  */
 public record VolumeEntry(
         String host,
@@ -33,7 +35,21 @@ public record VolumeEntry(
         Boolean replicated,
         Boolean mountable,
         String id,
-        String copyOn) {
+        String copyOn,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies) {
+    /** A volume whose flushes need two hosts if it is replicated. */
+    public VolumeEntry(
+            String host,
+            int sizeMib,
+            String origin,
+            Boolean unfilled,
+            Boolean replicated,
+            Boolean mountable,
+            String id,
+            String copyOn) {
+        this(host, sizeMib, origin, unfilled, replicated, mountable, id, copyOn, null);
+    }
+
     /** A volume that only one host has. */
     public VolumeEntry(
             String host,
@@ -74,22 +90,29 @@ public record VolumeEntry(
 
     /** Returns a copy with another size. */
     public VolumeEntry sized(int mib) {
-        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id, copyOn);
+        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id, copyOn, minCopies);
+    }
+
+    /** Returns a copy that is replicated or local. Internal: not part of the supported API. */
+    public VolumeEntry withDurability(boolean isReplicated, Integer minimum) {
+        return new VolumeEntry(
+                host, sizeMib, origin, unfilled, isReplicated ? true : null, mountable, id, copyOn, minimum);
     }
 
     /** Returns a copy that records whether the host has the initial content. */
     public VolumeEntry filled(boolean filled) {
-        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated, mountable, id, copyOn);
+        return new VolumeEntry(
+                host, sizeMib, origin, filled ? null : true, replicated, mountable, id, copyOn, minCopies);
     }
 
     /** Returns a copy that containers can or cannot use. */
     public VolumeEntry withMountable(boolean may) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null, id, copyOn);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null, id, copyOn, minCopies);
     }
 
     /** Returns the entry of the volume when only another host has it. */
     public VolumeEntry movedTo(String other) {
-        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable, id);
+        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable, id, null, minCopies);
     }
 
     /** Returns the entry of a new volume, with an id of its own. */
@@ -99,12 +122,12 @@ public record VolumeEntry(
 
     /** Returns a copy with another id, or without one if {@code other} is null. */
     public VolumeEntry withId(String other) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other, copyOn);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other, copyOn, minCopies);
     }
 
     /** Returns the entry with a read-only copy on another host, or without one if {@code other} is null. */
     public VolumeEntry withCopyOn(String other) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, other);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, other, minCopies);
     }
 
     /** Whether a host has the volume, or its read-only copy. */

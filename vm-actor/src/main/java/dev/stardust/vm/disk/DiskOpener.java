@@ -11,6 +11,7 @@ import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.chunk.volume.TieredVolume;
 import dev.stardust.chunk.volume.Volume;
+import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -66,12 +67,36 @@ public final class DiskOpener implements AutoCloseable {
      * @param events receives {@link MissedExtents} events
      */
     public VolumeBlockBackend openLayers(DiskLayers files, boolean readOnly, DiskEvents events) throws IOException {
-        Volume volume = files.delta() == null
-                ? base(ExtentMap.open(files.extents()), events)
-                : MachineDisk.open(
-                        files,
-                        MachineDisk.Ground.withOverlays(map -> base(map, events)),
-                        readOnly ? Use.READ : Use.WRITE);
+        return backend(
+                files.delta() == null
+                        ? base(ExtentMap.open(files.extents()), events)
+                        : disk(files, readOnly ? Use.READ : Use.WRITE, events),
+                events);
+    }
+
+    /**
+     * Opens the copy of a mirror for writing. Internal: not part of the supported API.
+     *
+     * @param vm the VM's directory, which gets the socket for the node
+     */
+    public VolumeBlockBackend openMirror(CopyPaths copy, Path vm, DiskEvents events) throws IOException {
+        boolean incoming = copy.isIncoming();
+        VolumeBlockBackend backend = backend(disk(copy.layers(), incoming ? Use.FROZEN : Use.WRITE, events), events);
+        try {
+            backend.mirror(copy, copy.socket(vm), incoming ? () -> disk(copy.layers(), Use.WRITE, events) : null);
+        } catch (IOException | RuntimeException e) {
+            backend.close();
+            throw e;
+        }
+        events.emit(Outbox.EVENT, Map.of());
+        return backend;
+    }
+
+    private MachineDisk disk(DiskLayers files, Use use, DiskEvents events) throws IOException {
+        return MachineDisk.open(files, MachineDisk.Ground.withOverlays(map -> base(map, events)), use);
+    }
+
+    private VolumeBlockBackend backend(Volume volume, DiskEvents events) {
         return new VolumeBlockBackend(volume, new VolumeContent(volume, shared, events, System::nanoTime), null);
     }
 

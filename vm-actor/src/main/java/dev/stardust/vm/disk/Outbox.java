@@ -12,25 +12,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 
 /**
- * Passes a guest's writes to a replicated volume or disk from the worker to the node. The worker logs the writes in a file and
+ * Passes a guest's writes to a replicated volume or disk from the worker to the node, while the cluster has hosts without
+ * mirrors. The worker logs the writes in a file and
  * hands it over by renaming it. The node deletes the file once other hosts have the data, and a guest flush waits for
  * that. Thread-safe.
  */
-public final class Outbox implements AutoCloseable {
+public final class Outbox implements Replication, AutoCloseable {
     /** The name of the handed-over file in the volume's directory. */
     public static final String FILE = "outbox";
 
-    /** The event that announces a handed-over file. */
+    /** The event that announces a handed-over file, or the socket of a mirror's source. */
     public static final String EVENT = "outbox";
 
     /** The size at which the file is handed over without a flush. Larger writes are split into records of this size. */
     private static final int FULL_BYTES = 8 << 20;
-
-    private static final String WAITS = "waiting for its disk writes to be replicated to other hosts";
-    private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
 
     /**
      * A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. The time
@@ -61,7 +58,8 @@ public final class Outbox implements AutoCloseable {
     /**
      * Logs a write only after it succeeds. A write that must wait is retried and would otherwise be logged repeatedly.
      */
-    void write(long offset, long address, int length) throws IOException {
+    @Override
+    public void write(long offset, long address, int length) throws IOException {
         write(offset, address, length, REQUEST_WAIT.start());
     }
 
@@ -74,7 +72,8 @@ public final class Outbox implements AutoCloseable {
         }
     }
 
-    void zero(long offset, long length) throws IOException {
+    @Override
+    public void zero(long offset, long length) throws IOException {
         zero(offset, length, REQUEST_WAIT.start());
     }
 
@@ -91,7 +90,7 @@ public final class Outbox implements AutoCloseable {
 
     private void makeRoom(Retry retry) throws IOException {
         if (System.nanoTime() - flushFirstNs < 0) {
-            throw waits();
+            throw Replication.waits();
         }
         if (bytes >= FULL_BYTES) {
             handOver(retry);
@@ -101,7 +100,8 @@ public final class Outbox implements AutoCloseable {
         }
     }
 
-    void flush() throws IOException {
+    @Override
+    public void flush() throws IOException {
         flush(REQUEST_WAIT.start());
     }
 
@@ -139,14 +139,9 @@ public final class Outbox implements AutoCloseable {
     private void awaitTaken(Retry retry) throws BackendWaitException {
         while (!Files.notExists(given)) {
             if (!retry.pause()) {
-                throw waits();
+                throw Replication.waits();
             }
         }
-    }
-
-    private static BackendWaitException waits() {
-        return new BackendWaitException(
-                WAITS, USUAL_NS, new IOException("the node has not replicated the previous writes yet"));
     }
 
     /** Closes the file. Unflushed writes are not replicated. */

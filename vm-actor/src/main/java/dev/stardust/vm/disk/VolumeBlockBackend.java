@@ -8,6 +8,7 @@ import dev.stardust.hypervisor.virtio.blk.BackendFullException;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.DiskContent;
+import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -21,10 +22,11 @@ public final class VolumeBlockBackend implements BlockBackend {
     /** The time that a fetch from another host may take before the wait is reported. */
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(2);
 
-    private final Volume volume;
+    /** Replaced once, when a mirror has migrated here. */
+    private volatile Volume volume;
 
     /** Null for an unreplicated disk. */
-    private final Outbox outbox;
+    private Replication replication;
 
     /** Null unless a worker has opened the disk. */
     private final VolumeContent content;
@@ -37,10 +39,39 @@ public final class VolumeBlockBackend implements BlockBackend {
         this(volume, null, null);
     }
 
-    VolumeBlockBackend(Volume volume, VolumeContent content, Outbox outbox) {
+    VolumeBlockBackend(Volume volume, VolumeContent content, Replication replication) {
         this.content = content;
         this.volume = volume;
-        this.outbox = outbox;
+        this.replication = replication;
+    }
+
+    /** Makes this backend write to a mirror, before its first use. {@code reopen} is null unless the disk is incoming. */
+    void mirror(CopyPaths paths, Path socket, MirroredDisk.Opener reopen) throws IOException {
+        replication = new MirroredDisk(
+                paths, socket, () -> reopen == null ? (MachineDisk) volume : switchTo(reopen), reopen != null);
+    }
+
+    private MachineDisk switchTo(MirroredDisk.Opener reopen) throws IOException {
+        if (volume instanceof MachineDisk disk && disk.isWritable()) {
+            return disk;
+        }
+        MachineDisk writable = reopen.open();
+        Volume preview = volume;
+        content.switchTo(writable);
+        volume = writable;
+        preview.close();
+        return writable;
+    }
+
+    /** Whether standby hosts have the disk, so that a migration need not send it. Internal: not part of the supported API. */
+    public boolean isMirrored() {
+        return replication instanceof MirroredDisk;
+    }
+
+    private void requireOpen() throws IOException {
+        if (replication instanceof MirroredDisk mirror) {
+            mirror.requireOpen();
+        }
     }
 
     /** Returns a replacement for this backend that also logs writes to an {@link Outbox} in that directory. */
@@ -66,7 +97,7 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Whether a flush waits for other hosts. */
     public boolean isReplicated() {
-        return outbox != null;
+        return replication != null;
     }
 
     /** Rejects writes to the part of the disk that a DAX window shows, because a restore rebuilds the window from it. */
@@ -87,7 +118,7 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Does one short step of encrypting a writable disk's files. Returns false if there was nothing to do. */
     public boolean encryptSome() throws IOException {
-        if (outbox != null) {
+        if (replication instanceof Outbox outbox) {
             outbox.handOverPlain();
         }
         return volume instanceof MachineDisk disk && disk.encryptSome();
@@ -110,6 +141,7 @@ public final class VolumeBlockBackend implements BlockBackend {
     @Override
     public void read(long offset, long address, int length) throws IOException {
         try {
+            requireOpen();
             volume.read(offset, address, length);
         } catch (IOException e) {
             throw forDevice(e);
@@ -120,10 +152,10 @@ public final class VolumeBlockBackend implements BlockBackend {
     public void write(long offset, long address, int length) throws IOException {
         requireWritable(offset);
         try {
-            if (outbox == null) {
+            if (replication == null) {
                 volume.write(offset, address, length);
             } else {
-                outbox.write(offset, address, length);
+                replication.write(offset, address, length);
             }
         } catch (IOException e) {
             throw forDevice(e);
@@ -134,10 +166,10 @@ public final class VolumeBlockBackend implements BlockBackend {
     public void writeZeroes(long offset, long length) throws IOException {
         requireWritable(offset);
         try {
-            if (outbox == null) {
+            if (replication == null) {
                 volume.zero(offset, length);
             } else {
-                outbox.zero(offset, length);
+                replication.zero(offset, length);
             }
         } catch (IOException e) {
             throw forDevice(e);
@@ -146,7 +178,8 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public long extent(long offset, long length) throws IOException {
-        return volume.extent(offset, length);
+        boolean stale = replication instanceof MirroredDisk mirror && !mirror.isOpen();
+        return stale ? length : volume.extent(offset, length);
     }
 
     @Override
@@ -155,10 +188,10 @@ public final class VolumeBlockBackend implements BlockBackend {
             throw new BackendWaitException(UNSETTLED, USUAL_NS, new IOException(UNSETTLED));
         }
         try {
-            if (outbox == null) {
+            if (replication == null) {
                 volume.flush();
             } else {
-                outbox.flush();
+                replication.flush();
             }
         } catch (IOException e) {
             throw forDevice(e);
@@ -186,7 +219,11 @@ public final class VolumeBlockBackend implements BlockBackend {
         if (content != null) {
             content.cancelPrefetch();
         }
-        try (outbox) {
+        try {
+            if (replication != null) {
+                replication.close();
+            }
+        } finally {
             volume.close();
         }
     }

@@ -29,8 +29,8 @@ final class VolumeContent implements DiskContent {
 
     private static final String WAITING = "waiting for the node to share disk data";
 
-    private final Volume volume;
-    private final DiskOrigin origin;
+    private volatile Volume volume;
+    private volatile DiskOrigin origin;
     private final Path shared;
     private final ExtentRequests prefetches;
     private final ExtentRequests maps;
@@ -47,6 +47,12 @@ final class VolumeContent implements DiskContent {
         prefetches = new ExtentRequests(MissedExtents.PREFETCH, events, PREFETCH_INTERVAL_MS);
         maps = new ExtentRequests(MissedExtents.MAP, events, MAP_INTERVAL_MS);
         lastMissNs = clockNs.getAsLong() - NEW_WAIT_NS;
+    }
+
+    /** Continues on the same disk, opened again. */
+    void switchTo(Volume reopened) {
+        volume = reopened;
+        origin = new DiskOrigin(reopened);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.stardust.vm.hotplug;
 
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.start.DiskGrowth;
 import dev.stardust.vm.start.FreePorts;
 import dev.stardust.vm.start.HostDisks;
@@ -22,4 +23,5 @@ public record HotplugHost(
         ChangeJournal journal,
         Optional<VolumeReplicator> replicas,
         Optional<DiskReplicator> diskReplicas,
+        Optional<HostMirrors> mirrors,
         FreePorts.RunningVms running) {}

@@ -6,11 +6,13 @@ import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.volume.VmMirrors;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -53,6 +55,15 @@ record MountChange(LiveVm vm) {
     }
 
     private void add(VolumeMount volume) throws IOException {
+        ResolvedSpec alone = vm.spec().withVolumes(List.of(volume));
+        Optional<VmMirrors> mirrors = vm.host.mirrors().map(all -> new VmMirrors(all, alone));
+        VmMirrors.Holds holds = mirrors.isEmpty() ? null : mirrors.get().holdForStart(true);
+        try (holds) {
+            attach(volume);
+        }
+    }
+
+    private void attach(VolumeMount volume) throws IOException {
         vm.host
                 .replicas()
                 .ifPresent(

@@ -127,6 +127,11 @@ public final class DataLayout {
         return data.resolve("volumes");
     }
 
+    /** The records of this host's copies of replicated volumes and disks. */
+    public static Path mirrors(Path data) {
+        return data.resolve("mirrors");
+    }
+
     /** Saved memory, assembled from chunks. */
     public static Path bases(Path data) {
         return plainRoot(data).resolve("bases");

@@ -26,6 +26,7 @@ import java.util.regex.Pattern;
  * @param startup the VM's place in its deployment; null if the file has no dependency, job, canary or surge
  * @param freshDisk true if a deploy resets the VM's disks when their image has changed, otherwise null
  * @param pruneReplicas true if a deploy stops the VMs that the entry's count no longer includes, otherwise null
+ * @param minCopies 1 if the VM's replicated disks and volumes may continue on a single copy, otherwise null
  */
 public record Rules(
         Restart restart,
@@ -41,7 +42,8 @@ public record Rules(
         @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS,
         @JsonInclude(JsonInclude.Include.NON_NULL) Startup startup,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean freshDisk,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE = builder().build();
 
@@ -93,7 +95,7 @@ public record Rules(
             Map<String, String> prefer,
             String with,
             boolean apart) {
-        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null);
+        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null, null);
     }
 
     /** Whether the VM has that role in its deployment. Internal: not part of the supported API. */
@@ -142,6 +144,7 @@ public record Rules(
                 .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
                 .freshDisk(vm.flag("freshDisk", false) ? true : null)
                 .pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
+                .minCopies(vm.wholeNumber("minCopies", 2, 1, 2) == 1 ? 1 : null)
                 .build();
         place.finish();
         return rules;
@@ -172,6 +175,7 @@ public record Rules(
                 .startup(own.startup)
                 .freshDisk(own.freshDisk)
                 .pruneReplicas(own.pruneReplicas)
+                .minCopies(source.apply("minCopies").minCopies)
                 .build();
     }
 
@@ -205,7 +209,8 @@ public record Rules(
                 .idleTimeoutS(idleTimeoutS)
                 .startup(startup)
                 .freshDisk(freshDisk)
-                .pruneReplicas(pruneReplicas);
+                .pruneReplicas(pruneReplicas)
+                .minCopies(minCopies);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -224,6 +229,7 @@ public record Rules(
         private Startup startup;
         private Boolean freshDisk;
         private Boolean pruneReplicas;
+        private Integer minCopies;
 
         private Builder() {}
 
@@ -292,6 +298,11 @@ public record Rules(
             return this;
         }
 
+        public Builder minCopies(Integer value) {
+            minCopies = value;
+            return this;
+        }
+
         public Builder freshDisk(Boolean value) {
             freshDisk = value;
             return this;
@@ -312,7 +323,8 @@ public record Rules(
                     idleTimeoutS,
                     startup,
                     freshDisk,
-                    pruneReplicas);
+                    pruneReplicas,
+                    minCopies);
         }
     }
 }

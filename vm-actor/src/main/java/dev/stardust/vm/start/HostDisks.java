@@ -185,6 +185,11 @@ public final class HostDisks {
         return bytes;
     }
 
+    /** Returns the loader of the chunks that this host's disks lack. */
+    public DiskArrivals arrivals() {
+        return arrivals;
+    }
+
     /** Returns the extent maps that this host's disks share. */
     public SharedMaps maps() {
         return arrivals.maps();

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -23,16 +24,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 
 /**
- * Replicates the VMs' own disks through the {@link VolumeReplicator}. Each start of a VM rewrites its replicas from the
- * local disks, and only a failover reads them. Thread-safe; methods block unless they return a stage. Internal: not part of
+ * Starts the replication of the VMs' own disks. While the cluster has hosts without mirrors, it uses the {@link
+ * VolumeReplicator}: each start of a VM rewrites its replicas from the local disks, and only a failover reads them. Thread-safe; methods block unless they return a stage. Internal: not part of
  * the supported API.
  *
  * @param outboxes returns the outbox of a disk, given the VM and the disk's number
@@ -40,27 +39,70 @@ import java.util.stream.Collectors;
  */
 public record DiskReplicator(
         VolumeReplicator replicator,
+        HostMirrors mirrors,
         Catalog catalog,
         ChunkNode chunks,
         BiFunction<String, Integer, Path> outboxes,
         Function<ResolvedSpec, CompletionStage<ResolvedSpec>> store) {
     /** Resumes replication for a guest that is already running. */
     public void resume(ResolvedSpec vm, long epoch) {
-        DiskReplicas.disksOf(vm)
+        DiskReplicas.disksOf(vm).stream()
+                .filter(disk -> !isMirrored(vm, disk))
                 .forEach(disk -> replicator.resume(
                         vm.name(), epoch, DiskReplicas.name(vm, disk), outboxes.apply(vm.name(), disk)));
     }
 
-    /** Makes the replicas of a starting VM equal to its disks. The disks may hold writes that were never flushed. */
+    private boolean isMirrored(ResolvedSpec vm, int disk) {
+        return mirrors.isMirrored(DiskReplicas.name(vm, disk));
+    }
+
+    /**
+     * Starts the replication of a starting VM's disks. The caller has acquired those that are mirrors. The disks may hold
+     * writes that were never flushed.
+     */
     public CompletionStage<Void> prepare(ResolvedSpec vm, long epoch) {
         if (!vm.extras().replicatesDisks()) {
             return forgetOthers(vm, epoch);
+        }
+        if (mirrors.areEnabled() || DiskReplicas.disksOf(vm).stream().anyMatch(disk -> isMirrored(vm, disk))) {
+            return forgetOthers(vm, epoch)
+                    .thenCompose(done -> inBackground(() -> {
+                        for (int disk : DiskReplicas.disksOf(vm)) {
+                            beginMirror(vm, disk);
+                        }
+                    }));
         }
         return catalog.holding(() -> store.apply(vm)
                         .thenAcceptAsync(
                                 stored -> beginAll(vm, epoch, stored),
                                 Background.shared().executor("replicas")))
                 .thenCompose(begun -> forgetOthers(vm, epoch));
+    }
+
+    private static CompletionStage<Void> inBackground(Step step) {
+        return CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        step.run();
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e.getMessage(), e);
+                    }
+                },
+                Background.shared().executor("replicas"));
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    private void beginMirror(ResolvedSpec vm, int disk) throws IOException {
+        String name = DiskReplicas.name(vm, disk);
+        if (catalog.now().find(Kind.MIRRORS, name).isEmpty()) {
+            try (HostMirrors.Hold mirror = mirrors.hold(name)) {
+                mirror.begin(ChunkId.ofHex(vm.disks().get(disk).manifest()));
+            }
+        }
     }
 
     private void beginAll(ResolvedSpec vm, long epoch, ResolvedSpec stored) {
@@ -73,9 +115,15 @@ public record DiskReplicator(
         }
     }
 
-    /** Starts to replicate a new disk of a running VM. */
+    /** Starts to replicate a new disk of a running VM, in the same way as its others: its worker may be an older one. */
     public void add(ResolvedSpec vm, long epoch, int disk) throws IOException {
-        if (DiskReplicas.disksOf(vm).contains(disk)) {
+        List<Integer> replicated = DiskReplicas.disksOf(vm);
+        if (!replicated.contains(disk)) {
+            return;
+        }
+        if (replicated.stream().anyMatch(other -> isMirrored(vm, other))) {
+            beginMirror(vm, disk);
+        } else {
             begin(vm, epoch, disk, vm.disks().get(disk).manifest());
         }
     }
@@ -87,7 +135,7 @@ public record DiskReplicator(
 
     /** Enlarges a replica to the size of that manifest, before its disk grows. */
     public void grow(ResolvedSpec vm, int disk, String larger) throws IOException {
-        if (DiskReplicas.disksOf(vm).contains(disk)) {
+        if (DiskReplicas.disksOf(vm).contains(disk) && !isMirrored(vm, disk)) {
             WriterLease lease = chunks.store().lease();
             try (lease) {
                 replicator.replaceBase(DiskReplicas.name(vm, disk), base -> atLeastAsLarge(base, larger));
@@ -95,11 +143,18 @@ public record DiskReplicator(
         }
     }
 
-    /** Deletes the replicas that a VM no longer writes to, so that no failover uses them. */
+    /** Deletes the mirrors and replicas that a VM no longer writes to, so that no failover uses them. */
     public CompletionStage<Void> forgetOthers(ResolvedSpec vm, long epoch) {
-        Set<String> kept = DiskReplicas.disksOf(vm).stream()
+        List<String> kept = DiskReplicas.disksOf(vm).stream()
                 .map(disk -> DiskReplicas.name(vm, disk))
-                .collect(Collectors.toSet());
+                .toList();
+        return kept.containsAll(mirrors.disksOf(vm.name()))
+                ? forgetReplicas(vm, epoch, kept)
+                : inBackground(() -> VmMirrors.forgetDisks(mirrors, vm.name(), kept))
+                        .thenCompose(done -> forgetReplicas(vm, epoch, kept));
+    }
+
+    private CompletionStage<Void> forgetReplicas(ResolvedSpec vm, long epoch, List<String> kept) {
         Function<Picture, List<Op>> stale =
                 picture -> picture.namesUnder(Kind.REPLICAS, DiskReplicas.prefixOf(vm.name())).stream()
                         .filter(name -> !kept.contains(name) && picture.isAt(vm.name(), chunks.host(), epoch))
@@ -118,7 +173,7 @@ public record DiskReplicator(
         replicator.release(DiskReplicas.prefixOf(vm));
     }
 
-    /** Returns a VM that has failed over with the content of its replicas as its disks; empty if it has none. */
+    /** Returns a VM that has failed over with its replicated disks; empty if it has none. A mirror keeps its manifest. */
     public Optional<ResolvedSpec> restored(Picture picture, VmEntry vm) throws IOException {
         Map<Integer, ReplicaEntry> replicas = DiskReplicas.of(picture, vm);
         List<ResolvedSpec.Disk> all = new ArrayList<>(vm.spec().disks());
@@ -128,7 +183,7 @@ public record DiskReplicator(
                     replica.getKey(),
                     disk.savedAs(atLeastAsLarge(replicator.merge(replica.getValue()), disk.manifest())));
         }
-        return replicas.isEmpty()
+        return !DiskReplicas.exist(picture, vm)
                 ? Optional.empty()
                 : Optional.of(
                         vm.spec().withSystem(all, vm.spec().linux(), vm.spec().workload()));

@@ -20,6 +20,8 @@ import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.cleanup.Leftovers;
+import dev.stardust.vm.mirror.CopyPaths;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
@@ -76,6 +78,7 @@ public final class HostVolumes {
     private final DiskArrivals arrivals;
     private final VolumeHolds holds = new VolumeHolds();
     private volatile VolumeIds ids = new VolumeIds(Optional::empty);
+    private volatile Optional<HostMirrors> mirrors = Optional.empty();
 
     /**
      * Opens the volumes in a directory.
@@ -130,6 +133,25 @@ public final class HostVolumes {
         return folder.resolve(volume);
     }
 
+    /** Connects the volumes to the host's mirrors. */
+    public void mirrorBy(HostMirrors service) {
+        mirrors = Optional.of(service);
+    }
+
+    /** Holds the mirror of a volume; null if the host has no mirrors. */
+    HostMirrors.Hold holdMirror(String volume) throws IOException {
+        return mirrors.isEmpty() ? null : mirrors.get().hold(volume);
+    }
+
+    boolean hasMirror(String volume) {
+        return mirrors.filter(all -> all.knows(volume)).isPresent();
+    }
+
+    /** Records the id of a volume whose files have just arrived. */
+    public void identify(String volume) throws IOException {
+        VolumeIds.mark(folder(volume), ids.of(volume));
+    }
+
     /** Returns the holds on this host's volumes. */
     public VolumeHolds holds() {
         return holds;
@@ -162,6 +184,15 @@ public final class HostVolumes {
      * @param ring stores the new manifest if the volume grows
      */
     void fill(VolumeMount volume, boolean replace, ChunkSink ring) throws IOException {
+        fill(volume, replace, ring, false);
+    }
+
+    /** Like {@link #fill}, with the content and the size that the volume has. It remains the same copy of its mirror. */
+    void rebaseCopy(VolumeMount volume, ChunkSink ring) throws IOException {
+        fill(volume, true, ring, true);
+    }
+
+    private void fill(VolumeMount volume, boolean replace, ChunkSink ring, boolean keepsCopy) throws IOException {
         VolumeMount whole = volume;
         if (volume.content() != null) {
             Manifest content = ManifestStore.read(ChunkId.ofHex(volume.content()), chunks);
@@ -179,7 +210,11 @@ public final class HostVolumes {
                 throw new IOException(
                         "a VM has just created a volume named " + volume.name() + ". Choose another name");
             }
-            create(whole, files, id);
+            Path made = prepare(whole, id);
+            if (keepsCopy) {
+                Files.createLink(copyIn(made).dirtyRegions(), copyIn(files).dirtyRegions());
+            }
+            putInPlace(volume.name(), made, files);
             resume(volume.name());
         }
     }
@@ -224,7 +259,7 @@ public final class HostVolumes {
         if (Files.exists(files)) {
             VolumeIds.mark(files, id);
         } else {
-            create(volume, files, id);
+            putInPlace(volume.name(), prepare(volume, id), files);
         }
         // Also for an existing volume, because a restarted node has forgotten which chunks it was fetching.
         resume(volume.name());
@@ -267,14 +302,19 @@ public final class HostVolumes {
         resume(volume);
     }
 
-    private void create(VolumeMount volume, Path files, Optional<String> id) throws IOException {
+    private static CopyPaths copyIn(Path directory) {
+        return new CopyPaths(directory.resolve(EXTENTS), directory.resolve(DELTA));
+    }
+
+    /** Returns a temporary directory with the files of a new volume. */
+    private Path prepare(VolumeMount volume, Optional<String> id) throws IOException {
         Path made = fresh(volume.name(), id);
         if (volume.content() == null) {
             makeEmpty(volume, made);
         } else {
             createFrom(made, ChunkId.ofHex(volume.content()));
         }
-        putInPlace(volume.name(), made, files);
+        return made;
     }
 
     private Path fresh(String volume, Optional<String> id) throws IOException {
@@ -425,8 +465,29 @@ public final class HostVolumes {
         }
     }
 
-    /** Deletes a volume. Does nothing if it does not exist. */
-    public synchronized void delete(String name) throws IOException {
+    /** Deletes this host's files of a volume, if it has any. The copy of a mirror stays as a standby copy. */
+    public void delete(String name) throws IOException {
+        delete(name, false);
+    }
+
+    /** Like {@link #delete}, but also deletes the volume's mirror, because its content is no longer wanted. */
+    public void deleteContent(String name) throws IOException {
+        delete(name, true);
+    }
+
+    private void delete(String name, boolean everywhere) throws IOException {
+        try (HostMirrors.Hold mirror = hasMirror(name) ? holdMirror(name) : null) {
+            if (mirror != null) {
+                if (everywhere) {
+                    mirror.forget(null);
+                }
+                mirror.vacate();
+            }
+            deleteFiles(name);
+        }
+    }
+
+    private synchronized void deleteFiles(String name) throws IOException {
         VolumeHolds.Hold hold = hold(name);
         try (hold) {
             release(folder.resolve(name));

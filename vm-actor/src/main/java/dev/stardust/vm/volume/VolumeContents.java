@@ -5,6 +5,7 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.Optional;
@@ -48,35 +49,64 @@ public final class VolumeContents {
         return rewrite(volume, true);
     }
 
+    /** Brings a volume's data to this host, and then deletes its other copies. Returns the content of {@code volume}. */
+    public String makeLocal(VolumeMount volume) throws IOException {
+        try (HostMirrors.Hold mirror = volumes.holdMirror(volume.name())) {
+            if (!mirror.acquire()) {
+                replicator.get().ifPresent(replicas -> replicas.restoreIfStale(volume.name()));
+            }
+            mirror.forget(null);
+        }
+        return volume.content();
+    }
+
     private String rewrite(VolumeMount volume, boolean keepsContent) throws IOException {
         VolumeHolds.Hold hold = volumes.hold(volume.name());
-        try (hold) {
-            return rewriteHeld(volume, keepsContent);
+        try (hold;
+                HostMirrors.Hold mirror = volumes.holdMirror(volume.name())) {
+            // Content that is replaced need not be readable.
+            boolean mirrored = volumes.hasMirror(volume.name()) && (!keepsContent || mirror.acquire());
+            if (keepsContent && !mirrored) {
+                replicator.get().ifPresent(replicas -> replicas.restoreIfStale(volume.name()));
+            }
+            // A VM may have begun to start before the request arrived.
+            NativeFile lock = volumes.lock(volume);
+            try (lock) {
+                return rewriteLocked(volume, keepsContent, mirrored ? mirror : null);
+            }
         }
     }
 
-    private String rewriteHeld(VolumeMount volume, boolean keepsContent) throws IOException {
+    /** @param mirror null if the volume has none */
+    private String rewriteLocked(VolumeMount volume, boolean keepsContent, HostMirrors.Hold mirror) throws IOException {
         String name = volume.name();
         ChunkTier ring = chunks.tier();
-        replicator.get().ifPresent(replicas -> replicas.restoreIfStale(name));
-        // A VM may have begun to start before the request arrived.
-        NativeFile lock = volumes.lock(volume);
-        try (lock) {
-            VolumeMount wanted = volume;
-            if (keepsContent) {
-                wanted = volume.now(sealer.seal(volumes.layers(name), ring).hex());
-                ring.sync();
-            }
-            if (!volume.readOnly()) {
-                // Also after a plain snapshot: rebased onto its chunks, the volume's data is stored only once.
-                volumes.fill(wanted, true, ring);
-                ChunkId now = ExtentMap.open(volumes.layers(name).extents()).manifest();
-                replicator.get().ifPresent(replicas -> replicas.rebase(name, hexOrNull(now))
-                        .toCompletableFuture()
-                        .join());
-            }
+        VolumeMount wanted = volume;
+        if (keepsContent) {
+            wanted = volume.now(sealer.seal(volumes.layers(name), ring).hex());
+            ring.sync();
+        }
+        if (volume.readOnly()) {
             return wanted.content();
         }
+        // Also after a plain snapshot: rebased onto its chunks, the volume's data is stored only once.
+        if (mirror != null && keepsContent && !grows(volume)) {
+            volumes.rebaseCopy(wanted, ring);
+            return wanted.content();
+        }
+        if (mirror != null) {
+            mirror.forget(wanted.content()); // The chunks protect the new content until it has new standbys.
+        }
+        volumes.fill(wanted, true, ring);
+        ChunkId now = ExtentMap.open(volumes.layers(name).extents()).manifest();
+        replicator.get().ifPresent(replicas -> replicas.rebase(name, hexOrNull(now))
+                .toCompletableFuture()
+                .join());
+        return wanted.content();
+    }
+
+    private boolean grows(VolumeMount volume) throws IOException {
+        return ExtentMap.open(volumes.layers(volume.name()).extents()).sizeBytes() < (long) volume.sizeMib() << 20;
     }
 
     /** A volume that was created empty has no manifest. */

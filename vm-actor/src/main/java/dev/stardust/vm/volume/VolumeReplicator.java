@@ -26,6 +26,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.disk.OutboxFile;
+import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.io.InputStream;
@@ -49,8 +50,8 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Replicates volumes: stores the writes that guests flush to replicated volumes in the cluster's chunk store, and
- * records the latest batch in the cluster state. The cluster state accepts a batch only from the VM's current host and
+ * Starts the replication of volumes. While the cluster has hosts without mirrors, it also stores the writes that guests
+ * flush in the cluster's chunk store, and records the latest batch in the cluster state. The cluster state accepts a batch only from the VM's current host and
  * epoch, which fences off a stale copy of the VM. Thread-safe.
  *
  * <p>Internal: not part of the supported API.
@@ -72,6 +73,7 @@ public final class VolumeReplicator implements AutoCloseable {
     private final Catalog catalog;
     private final ChunkNode chunks;
     private final HostVolumes volumes;
+    private final HostMirrors mirrors;
     private final Function<VolumeMount, CompletionStage<String>> snapshot;
     private final Path temporary;
     private final Lane threads = Background.shared().lane("replicas", Lane.UNLIMITED);
@@ -111,12 +113,14 @@ public final class VolumeReplicator implements AutoCloseable {
             Catalog catalog,
             ChunkNode chunks,
             HostVolumes volumes,
+            HostMirrors mirrors,
             Function<VolumeMount, CompletionStage<String>> snapshot,
             Path temporary) {
         this.self = self;
         this.catalog = catalog;
         this.chunks = chunks;
         this.volumes = volumes;
+        this.mirrors = mirrors;
         this.snapshot = snapshot;
         this.temporary = temporary;
         clock.every(POLL_INTERVAL_MS, "replicating volumes", this::poll);
@@ -129,7 +133,7 @@ public final class VolumeReplicator implements AutoCloseable {
     /** Resumes replication for a VM that is already running, for example after a restart of the node. */
     public void resume(ResolvedSpec spec, long epoch) {
         written(spec)
-                .filter(volume -> volume.replicated() != null)
+                .filter(volume -> volume.replicated() != null && !mirrors.isMirrored(volume.name()))
                 .forEach(volume -> resume(spec.name(), epoch, volume.name(), outbox(volume.name())));
     }
 
@@ -184,7 +188,18 @@ public final class VolumeReplicator implements AutoCloseable {
         replications.keySet().removeIf(name -> name.startsWith(prefix));
     }
 
-    /** Synchronizes the volumes of a starting VM with their replicas. */
+    /** Stops watching a disk or volume that becomes a mirror. No flush has confirmed the writes in its outbox. */
+    public void end(String replica) throws IOException {
+        Replication replication = replications.remove(replica);
+        if (replication != null) {
+            synchronized (replication) {
+                replication.writer = null;
+                Files.deleteIfExists(replication.outbox);
+            }
+        }
+    }
+
+    /** Starts the replication of a starting VM's volumes. The caller has acquired those that are mirrors. */
     public CompletionStage<Void> prepare(ResolvedSpec spec, long epoch) {
         Writer vm = new Writer(spec.name(), epoch);
         if (spec.extras().volumes().isEmpty()) {
@@ -196,8 +211,15 @@ public final class VolumeReplicator implements AutoCloseable {
 
     private void prepare(Writer vm, VolumeMount volume) {
         String name = volume.name();
-        if (volume.replicated() == null
-                && catalog.now().find(Kind.REPLICAS, name).isEmpty()) {
+        Picture picture = catalog.now();
+        boolean replicated = volume.replicated() != null
+                || picture.find(Kind.REPLICAS, name).isPresent()
+                || picture.find(Kind.VOLUMES, name).map(VolumeEntry::replicated).isPresent();
+        if (!replicated || picture.find(Kind.MIRRORS, name).isPresent()) {
+            return;
+        }
+        if (mirrors.areEnabled()) {
+            beginMirror(volume);
             return;
         }
         Replication replication = replications.computeIfAbsent(name, none -> new Replication(outbox(name)));
@@ -213,6 +235,19 @@ public final class VolumeReplicator implements AutoCloseable {
             } else if (!volume.readOnly()) {
                 await(forget(name));
             }
+        }
+    }
+
+    private void beginMirror(VolumeMount volume) {
+        restoreIfStale(volume.name());
+        if (!mirrors.owns(volume.name())) {
+            return; // This host has only a read-only copy.
+        }
+        try (HostMirrors.Hold mirror = mirrors.hold(volume.name())) {
+            volumes.disk(volume);
+            mirror.begin(null);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
         }
     }
 

@@ -7,6 +7,7 @@ import dev.stardust.vm.device.DeviceSetup;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -48,11 +49,16 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
     }
 
     BlockBackend disk(DiskFiles files) throws IOException {
-        VolumeBlockBackend disk = opener.openLayers(files.layers(), files.readOnly(), events::emit);
+        CopyPaths copy = files.readOnly() ? null : new CopyPaths(Path.of(files.extents()), Path.of(files.delta()));
+        VolumeBlockBackend disk = copy != null && copy.isMirrored()
+                ? opener.openMirror(copy, folder(), events::emit)
+                : opener.openLayers(files.layers(), files.readOnly(), events::emit);
         if (spec.window() != null && files.serial().equals(Shape.disk(0))) {
             disk.protectStart(spec.window().sizeBytes());
         }
         return opened.add(
-                files.replicated() ? disk.withOutboxFile(OutboxFile.of(Path.of(files.delta())), events::emit) : disk);
+                files.replicated() && !disk.isMirrored()
+                        ? disk.withOutboxFile(OutboxFile.of(Path.of(files.delta())), events::emit)
+                        : disk);
     }
 }

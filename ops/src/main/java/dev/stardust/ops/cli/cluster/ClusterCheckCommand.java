@@ -9,6 +9,7 @@ import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Upkeep;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -21,7 +22,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Verify and repair the stored data on all hosts.",
             "Reads every chunk, restores damaged and missing copies from other hosts or the bucket, and removes surplus copies."
-                    + " Lists the images, snapshots, volumes and VMs that have lost data. Exits with 1 if data is lost or a host could not be checked."
+                    + " Compares the copies of replicated volumes and disks. Lists the images, snapshots, volumes and VMs that have lost data."
+                    + " Exits with 1 if data is lost, copies differ without a majority, or a host could not be checked."
         },
         footer = "stardust cluster check")
 final class ClusterCheckCommand implements Callable<Integer> {
@@ -57,6 +59,15 @@ final class ClusterCheckCommand implements Callable<Integer> {
         check.hosts().stream()
                 .filter(host -> !host.problem().isEmpty())
                 .forEach(host -> out.println(Printable.of(host.host() + " was not fully checked: " + host.problem())));
+        List<String> mismatches = check.hosts().stream()
+                .flatMap(host -> host.mismatches().stream())
+                .toList();
+        mismatches.forEach(mismatch -> out.println(Printable.of(mismatch)));
+        if (!mismatches.isEmpty()) {
+            out.println(
+                    "Most copies do not agree with the one in use, so all are kept. Verify the data in the guest. Then keep"
+                            + " it, or return to a snapshot: see 'When copies differ' in docs/guides/volumes.md.");
+        }
         if (!check.lost().isEmpty()) {
             check.hosts().stream()
                     .filter(host -> host.lostChunks() > 0)
@@ -75,6 +86,8 @@ final class ClusterCheckCommand implements Callable<Integer> {
 
     private static boolean isSound(Upkeep.Check check) {
         return check.lost().isEmpty()
-                && check.hosts().stream().allMatch(host -> host.problem().isEmpty());
+                && check.hosts().stream()
+                        .allMatch(host ->
+                                host.problem().isEmpty() && host.mismatches().isEmpty());
     }
 }

@@ -44,6 +44,7 @@ import picocli.CommandLine.Parameters;
             VolumeCommand.Seal.class,
             VolumeCommand.Reset.class,
             VolumeCommand.Resize.class,
+            VolumeUpdateCommand.class,
             VolumeMoveCommand.class,
             VolumeCommand.Dedup.class,
             VolumeListCommands.Remove.class,

@@ -27,6 +27,7 @@ public final class StandardHooks {
                 new DriverHook(host),
                 new BootHook(host),
                 new SavedMemoryHook(host),
+                new MirrorHook(host),
                 new DiskHook(host),
                 new DiskReplicaHook(host),
                 new VolumeHook(host),

@@ -109,6 +109,9 @@ record VolumeHook(HostServices host) implements VmHook {
                     requireCopy(picture, volume.name(), move.self());
                     continue;
                 }
+                if (MirrorHook.Offer.in(offer).contains(volume.name())) {
+                    continue;
+                }
                 Origin origin = origins.get(volume.name());
                 if (origin == null || !isElsewhere(picture, volume, move)) {
                     throw new IOException("cannot migrate volume " + volume.name() + " to this host");
@@ -169,7 +172,7 @@ record VolumeHook(HostServices host) implements VmHook {
                 host.replicas().ifPresent(replicas -> replicas.forget(volume.name())
                         .toCompletableFuture()
                         .join());
-                volumes().delete(volume.name());
+                volumes().deleteContent(volume.name());
             }
         }
     }

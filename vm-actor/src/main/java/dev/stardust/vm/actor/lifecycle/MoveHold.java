@@ -13,6 +13,7 @@ import dev.stardust.vm.actor.move.MoveMark;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.volume.HostVolumes;
+import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.volume.VolumeHolds;
 import java.io.IOException;
 import java.util.List;
@@ -90,7 +91,9 @@ public final class MoveHold {
         }
         for (String volume : move.volumes()) {
             volumes().setAsideLeftover(volume);
-            host.services().replicas().ifPresent(replicas -> replicas.restoreIfStale(volume));
+            if (host.services().mirrors().filter(all -> all.knows(volume)).isEmpty()) {
+                host.services().replicas().ifPresent(replicas -> replicas.restoreIfStale(volume));
+            }
             MoveMark.MOVING.set(volumes().folder(volume));
         }
         // The source has assigned the MAC addresses, which the guests must keep.
@@ -117,6 +120,13 @@ public final class MoveHold {
         for (String volume : move.volumes()) {
             volumes().setAsideLeftover(volume);
             volumes().delete(volume);
+        }
+    }
+
+    /** Waits until the target has these mirrors in sync. */
+    public void awaitCopies(List<String> mirrors) throws IOException {
+        for (String name : mirrors) {
+            host.services().mirrors().orElseThrow().awaitCopy(name, false, cancelled::isDone);
         }
     }
 
@@ -185,6 +195,9 @@ public final class MoveHold {
                     volumes().setAsideLeftover(volume);
                     volumes().delete(volume);
                 }
+            }
+            if (!source && move.hasArrived(outcome) && !move.mirrors(outcome).isEmpty()) {
+                VmMirrors.acquire(host.services().mirrors().orElseThrow(), move.mirrors(outcome));
             }
         } finally {
             abandon();

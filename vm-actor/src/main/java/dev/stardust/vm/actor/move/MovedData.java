@@ -16,6 +16,7 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.VmHook;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -88,15 +89,22 @@ public final class MovedData {
         this.chunks = chunks;
     }
 
-    /** Lists the parts that exist on this host. The numbers of blocks are estimates while a guest is running. */
-    public List<Part> list(Collection<String> vms, List<String> volumes) throws IOException {
+    /**
+     * Lists the parts that exist on this host. The numbers of blocks are estimates while a guest is running.
+     *
+     * @param skipped the names of the mirrors, which need not be sent
+     */
+    public List<Part> list(Collection<String> vms, List<String> volumes, Collection<String> skipped)
+            throws IOException {
         List<Part> parts = new ArrayList<>();
         for (String vm : vms) {
             ResolvedSpec spec =
                     host.records().spec(vm).orElseThrow(() -> new IOException("this host has no record of VM " + vm));
             for (int i = 0; i < spec.disks().size() && Files.isDirectory(host.directory(vm)); i++) {
                 DiskLayers layers = HostDisks.layers(host.directory(vm), i);
-                if (!spec.disks().get(i).readOnly() && Files.exists(layers.delta())) {
+                if (!spec.disks().get(i).readOnly()
+                        && Files.exists(layers.delta())
+                        && !skipped.contains(DiskReplicas.name(spec, i))) {
                     parts.add(describe(Type.DISK, vm, Integer.toString(i), layers));
                 }
             }
@@ -108,7 +116,7 @@ public final class MovedData {
             }
         }
         for (String volume : volumes) {
-            if (Files.exists(host.disks().volumes().folder(volume))) {
+            if (Files.exists(host.disks().volumes().folder(volume)) && !skipped.contains(volume)) {
                 parts.add(
                         describe(Type.VOLUME, volume, "", host.disks().volumes().layers(volume)));
             }

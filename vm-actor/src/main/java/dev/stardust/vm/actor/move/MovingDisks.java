@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -81,7 +82,11 @@ public final class MovingDisks {
     /** Keeps the data of a disk that is about to be deleted here, for its return. Logs a failure. */
     void keep(DiskName disk) {
         try {
-            kept.keep(disk, layers(disk));
+            DiskLayers layers = layers(disk);
+            // The files of a mirror stay as a standby copy.
+            if (!new CopyPaths(layers.extents(), layers.delta()).isMirrored()) {
+                kept.keep(disk, layers);
+            }
         } catch (IOException e) {
             LOG.debug("{} has no files to keep: {}", disk, e.toString());
         }

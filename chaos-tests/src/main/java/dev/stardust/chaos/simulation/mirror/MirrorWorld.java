@@ -1,0 +1,212 @@
+package dev.stardust.chaos.simulation.mirror;
+
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.mirror.core.CopyRecord;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/** The hosts and the cluster state of one history, and the invariants that hold after each event. */
+final class MirrorWorld {
+    static final int HOSTS = 4;
+
+    /** The cluster state. {@code owner} is the host of the VM, and {@code target} that of its migration. */
+    record State(long revision, long era, MirrorEntry entry, String owner, String target, Set<String> alive) {}
+
+    final Timeline time;
+    final MirrorFlaw flaw;
+    final Ledger ledger = new Ledger();
+    final Map<String, SimulatedMirrorHost> hosts = new LinkedHashMap<>();
+
+    /** The pairs of hosts that cannot reach each other. The cluster state counts as a host. */
+    final Set<Set<String>> partitions = new HashSet<>();
+
+    final List<State> history = new ArrayList<>();
+    SimulatedGuest latestGuest;
+
+    /** Whether faults and writes have stopped. */
+    boolean calm;
+
+    String breach = "";
+    int promotions;
+
+    /** During a recovery, the copies that were really in sync; else null. */
+    private Set<SimulatedCopy> newest;
+
+    /** The copies with acknowledged writes that a recovery has continued without. */
+    private final Set<SimulatedCopy> forks = new HashSet<>();
+
+    private int ids;
+
+    MirrorWorld(long seed, MirrorFlaw flaw) {
+        time = new Timeline(seed);
+        this.flaw = flaw;
+        Set<String> names = new TreeSet<>();
+        for (int i = 0; i < HOSTS; i++) {
+            names.add("host-" + i);
+        }
+        MirrorEntry alone = MirrorEntry.of(0, 0, newId(), "host-0");
+        MirrorEntry entry = alone.startingWith(2, alone.copies());
+        history.add(new State(0, 0, entry, "host-0", null, names));
+        names.forEach(name -> hosts.put(name, new SimulatedMirrorHost(this, name)));
+        SimulatedCopy first = new SimulatedCopy(
+                CopyRecord.first(entry.copies().get(0).id(), "disk", entry.generation()), time.random, flaw);
+        first.hasOrigin = true;
+        hosts.get("host-0").copies.add(first);
+    }
+
+    String newId() {
+        return "copy-" + ids++;
+    }
+
+    State state() {
+        return history.get(history.size() - 1);
+    }
+
+    boolean reaches(String one, String other) {
+        return partitions.isEmpty() || one.equals(other) || !partitions.contains(Set.of(one, other));
+    }
+
+    boolean reachesLeader(String host) {
+        return reaches(host, "leader");
+    }
+
+    void publish(long era, MirrorEntry entry, String owner, String target, Set<String> alive) {
+        history.add(new State(history.size(), era, entry, owner, target, alive));
+        hosts.values().forEach(host -> time.after(time.delayMs(), host::watch));
+    }
+
+    /**
+     * Writes an entry later, if the entry and the owner are still those of {@code from}. The request or its response may
+     * be lost.
+     */
+    void change(String host, State from, MirrorEntry next, Consumer<State> committed) {
+        if (!reachesLeader(host)) {
+            return;
+        }
+        time.after(time.random.nextInt(calm || time.random.nextInt(6) > 0 ? 30 : 8_000), () -> {
+            State now = state();
+            boolean unchanged = now.entry().equals(from.entry()) && now.owner().equals(from.owner());
+            if (now.era() == from.era() && (unchanged || flaw == MirrorFlaw.UNCONDITIONAL_CHANGE)) {
+                publish(now.era(), next, now.owner(), now.target(), now.alive());
+                if (newest != null && next.isCurrent(now.era())) {
+                    endRecovery(now.entry());
+                }
+                State result = state();
+                if (calm || time.random.nextInt(10) > 0) {
+                    time.after(time.delayMs(), () -> committed.accept(result));
+                }
+            }
+        });
+    }
+
+    /** Replaces the cluster state with an older one, as {@code cluster recover} may. */
+    void rewind() {
+        if (newest != null) {
+            return;
+        }
+        State now = state();
+        State old = history.get(Math.max(0, history.size() - 1 - time.random.nextInt(12)));
+        MirrorEntry entry = old.entry();
+        if (flaw == MirrorFlaw.TRUSTED_REWIND) {
+            entry = new MirrorEntry(
+                    MirrorEntry.firstOf(now.era() + 1), null, entry.minCopies(), entry.copies(), 0, null, null);
+        } else {
+            newest = new HashSet<>(inSyncCopies());
+        }
+        hosts.values().forEach(SimulatedMirrorHost::stopGuest);
+        publish(now.era() + 1, entry, now.owner(), null, now.alive());
+        hosts.values().forEach(SimulatedMirrorHost::crashNode);
+    }
+
+    boolean isRecovering() {
+        return newest != null;
+    }
+
+    /** A recovery may lose writes only if no copy that has them took part. */
+    private void endRecovery(MirrorEntry reported) {
+        boolean tookPart = reported.copies().stream()
+                .flatMap(copy -> find(copy).stream())
+                .anyMatch(
+                        copy -> newest.contains(copy) && ledger.missingIn(copy).isEmpty());
+        if (!tookPart
+                && inSyncCopies().stream()
+                        .anyMatch(copy -> ledger.missingIn(copy).isPresent())) {
+            forks.addAll(newest);
+            ledger.rollBack();
+        }
+        newest = null;
+    }
+
+    Optional<SimulatedCopy> find(Copy copy) {
+        return hosts.get(copy.host()).find(copy.id());
+    }
+
+    /** Returns the intact copies that the cluster state lists as in sync. */
+    List<SimulatedCopy> inSyncCopies() {
+        List<SimulatedCopy> found = new ArrayList<>();
+        for (Copy copy : state().entry().copies()) {
+            if (copy.inSync()) {
+                find(copy).filter(files -> !files.damaged).ifPresent(found::add);
+            }
+        }
+        return found;
+    }
+
+    void acknowledge(Ledger.Flushed flushed, boolean replaced) {
+        if (replaced) {
+            fail("a flush of a former writer was acknowledged");
+        }
+        ledger.acknowledge(flushed);
+        long copies = hosts.values().stream()
+                .filter(host -> host.copies.stream()
+                                .anyMatch(copy -> ledger.missingIn(copy).isEmpty())
+                        || host.lostCopy)
+                .count();
+        if (copies < 2) {
+            fail("a flush was acknowledged on one host");
+        }
+    }
+
+    void deleted(SimulatedCopy copy) {
+        if (forks.contains(copy)) {
+            fail("a copy with acknowledged writes that the recovery lacks was deleted");
+        }
+    }
+
+    void check() {
+        if (newest == null) {
+            for (SimulatedCopy copy : inSyncCopies()) {
+                ledger.missingIn(copy)
+                        .ifPresent(piece -> fail(
+                                copy.record.id() + " is in sync, but lacks an acknowledged write to piece " + piece));
+            }
+        }
+    }
+
+    void fail(String what) {
+        if (breach.isEmpty()) {
+            breach = "after " + time.nowMs() + " ms, " + what;
+        }
+    }
+
+    /** Renews and expires the hosts' leases. */
+    void updateLeases() {
+        State now = state();
+        Set<String> alive = hosts.values().stream()
+                .filter(host -> host.isUp() && reachesLeader(host.name))
+                .map(host -> host.name)
+                .collect(Collectors.toCollection(TreeSet::new));
+        if (!alive.equals(now.alive())) {
+            publish(now.era(), now.entry(), now.owner(), now.target(), alive);
+        }
+    }
+}

@@ -1,0 +1,79 @@
+package dev.stardust.chaos.simulation.mirror;
+
+import dev.stardust.vm.mirror.MirrorSource;
+import java.io.IOException;
+import java.util.stream.LongStream;
+
+/** A guest that writes and flushes through a source. No fence stops it when its VM fails over. */
+final class SimulatedGuest {
+    final SimulatedCopy copy;
+    final MirrorSource source;
+    boolean stopped;
+
+    private final MirrorWorld world;
+    private Ledger.Flushed flushing;
+    private long flushId;
+
+    /** Whether another guest had started when the pending flush began. */
+    private boolean replaced;
+
+    SimulatedGuest(MirrorWorld world, SimulatedCopy copy) throws IOException {
+        this.world = world;
+        this.copy = copy;
+        source = new MirrorSource(copy);
+        world.latestGuest = this;
+        step();
+    }
+
+    private void step() {
+        if (stopped) {
+            return;
+        }
+        world.time.after(world.time.random.nextInt(world.time.random.nextInt(40) == 0 ? 4_000 : 60), this::step);
+        try {
+            if (world.calm) {
+                return;
+            }
+            if (flushing == null && world.time.random.nextInt(3) == 0) {
+                flush();
+            } else if (source.hasCapacity()) {
+                write();
+            }
+        } catch (IOException e) {
+            // The guest gets an error, and continues.
+        }
+    }
+
+    private void write() throws IOException {
+        int count = 1 + world.time.random.nextInt(2);
+        int hot = world.time.random.nextInt(3) == 0 ? SimulatedCopy.PIECES : SimulatedCopy.PIECES / 4;
+        int first = world.time.random.nextInt(hot - count + 1);
+        long offset = (long) first * SimulatedCopy.LAYOUT.pieceBytes();
+        if (world.time.random.nextInt(12) == 0) {
+            world.ledger.zero(first, count);
+            source.zero(offset, (long) count * SimulatedCopy.LAYOUT.pieceBytes());
+        } else {
+            source.write(
+                    offset,
+                    SimulatedCopy.bytesOf(LongStream.generate(world.ledger::nextWrite)
+                            .limit(count)
+                            .toArray()));
+        }
+    }
+
+    private void flush() throws IOException {
+        Ledger.Flushed content = world.ledger.flushing(copy);
+        flushId = source.flush();
+        // A flush without a write since the last one completes at once, and promises nothing new.
+        flushing = source.isConfirmed(flushId) ? null : content;
+        replaced = !equals(world.latestGuest);
+    }
+
+    /** Completes the pending flush if the primary has confirmed it. */
+    void poll() {
+        if (flushing != null && source.isConfirmed(flushId)) {
+            world.acknowledge(flushing, replaced);
+            flushing = null;
+        }
+    }
+}

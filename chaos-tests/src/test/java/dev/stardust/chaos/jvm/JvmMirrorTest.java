@@ -1,0 +1,287 @@
+package dev.stardust.chaos.jvm;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.mirror.DirtyRegionFile;
+import dev.stardust.vm.worker.FileTree;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Test;
+
+/** Checks that replicated volumes and disks have their copies after each command and each fault. */
+class JvmMirrorTest extends OnThreeHosts {
+    private static final String MOUNT = " -v rows:/data " + JvmCluster.LINUX + " sleep 100000";
+
+    private Picture picture() {
+        return Picture.of(cluster.registry("node-1").now());
+    }
+
+    private MirrorEntry mirror() {
+        return picture().all(Kind.MIRRORS).get("rows");
+    }
+
+    private String state() {
+        return user.get("/volumes/rows").at("/copies/state").asText();
+    }
+
+    private void awaitState(String wanted) {
+        user.await("/volumes/rows", "", "\"state\":\"" + wanted + "\"");
+    }
+
+    private Path copyOn(String host) {
+        Picture picture = picture();
+        MirrorEntry.Copy copy = mirror().copyOn(picture.hostNamed(host)).orElseThrow();
+        boolean home = picture.volumes().get("rows").host().equals(copy.host());
+        return cluster.member(host).data().resolve("volumes").resolve(home ? "rows" : ".standby-" + copy.id());
+    }
+
+    /** Returns where the fake guest's files are in a copy's delta, or -1 if they lack the text. */
+    private int find(String host, String text) throws IOException {
+        try (var delta = Files.newInputStream(copyOn(host).resolve("delta"))) {
+            return new String(delta.readNBytes(1 << 16), StandardCharsets.ISO_8859_1).indexOf(text);
+        }
+    }
+
+    private void damage(String host, String text, char with) throws IOException {
+        try (RandomAccessFile delta =
+                new RandomAccessFile(copyOn(host).resolve("delta").toFile(), "rw")) {
+            delta.seek(find(host, text));
+            delta.write(with);
+        }
+    }
+
+    private void runOn(String host, String options) throws Exception {
+        user.out("volume create rows --durability replicated --size 16MiB --host " + host);
+        user.out(RUN + "db " + options + MOUNT);
+        shell("db", "echo first >/data/rows; sync");
+        awaitState("healthy");
+    }
+
+    private String rows() throws Exception {
+        return shell("db", "cat /data/rows").strip().replace('\n', ' ');
+    }
+
+    @Test
+    void everyCommandLeavesAVolumeWithAllItsCopies() throws Exception {
+        runOn("node-2", "");
+        user.out("volume snapshot rows --name first");
+        List<String> commands = List.of(
+                "restart db",
+                "migrate db --to node-3",
+                "snapshot create db --name saved",
+                "snapshot restore db saved --forget",
+                "sleep db;wake db",
+                "sleep db;migrate db --to node-1;wake db",
+                "stop db;migrate db --to node-2;start db",
+                "stop db;volume snapshot rows;start db",
+                "stop db;volume resize rows 32MiB;start db",
+                "stop db;run --rm --net none -m 128MiB -v rows:/data app true;start db",
+                "stop db;run --rm --net none -m 128MiB -v rows:/data:ro app true;start db",
+                "rm --force db;volume move rows --to node-3;" + RUN + "db" + MOUNT);
+        String expected = "first";
+        for (String line : commands) {
+            for (String command : line.split(";", -1)) {
+                user.out(command);
+                awaitState("healthy");
+            }
+            assertEquals(expected, rows(), line);
+            expected += " " + commands.indexOf(line);
+            shell("db", "echo " + commands.indexOf(line) + " >>/data/rows; sync");
+        }
+        user.out("rm --force db");
+        user.out("volume reset --forget rows rows@first");
+        awaitState("healthy");
+        user.out("cluster check");
+
+        cluster.loseHost("node-3");
+
+        await(
+                "a standby has the unused volume",
+                () -> !user.get("/volumes/rows").path("host").asText().equals("node-3"));
+        user.out("volume snapshot rows --name orphan");
+        user.out(RUN + "db" + MOUNT);
+        assertEquals("first", rows());
+        assertEquals("degraded", state());
+    }
+
+    @Test
+    void aMoveSwapsTheRolesOfCopiesAndWritesLeaveTheClusterStateAlone() throws Exception {
+        runOn("node-2", "");
+        List<String> ids = mirror().copies().stream().map(MirrorEntry.Copy::id).toList();
+
+        user.out("migrate db --to node-3");
+        shell("db", "echo moved >>/data/rows; sync");
+        awaitState("healthy");
+
+        assertEquals(ids, mirror().copies().stream().map(MirrorEntry.Copy::id).toList());
+        MirrorEntry before = mirror();
+        for (int i = 0; i < 5; i++) {
+            shell("db", "echo row-" + i + " >>/data/rows; sync");
+        }
+        assertEquals(before, mirror());
+        for (String host : List.of("node-1", "node-2", "node-3")) {
+            assertNotEquals(-1, find(host, "row-4"), host);
+        }
+    }
+
+    @Test
+    void aStandbyThatReturnsCatchesUpAndALostOneIsReplaced() throws Exception {
+        runOn("node-1", "");
+        Path stale = copyOn("node-3");
+
+        cluster.crashNode("node-3");
+        shell("db", "echo second >>/data/rows; sync");
+
+        assertEquals("degraded", state());
+        assertEquals(-1, find("node-3", "second"));
+        cluster.startNode("node-3");
+        awaitState("healthy");
+        assertEquals(stale, copyOn("node-3"));
+        assertNotEquals(-1, find("node-3", "second"));
+
+        FileTree.delete(stale);
+        await(
+                "node-3 has a new copy",
+                () -> mirror().inSyncHosts().size() == 3 && !copyOn("node-3").equals(stale));
+        assertNotEquals(-1, find("node-3", "second"));
+    }
+
+    @Test
+    void aStaleCopyIsRepairedBeforeItsHostStartsTheVm() throws Exception {
+        runOn("node-2", "--restart always");
+        user.awaitFailoverReady("db");
+        user.out("drain node-1");
+        cluster.stopNode("node-3");
+        shell("db", "echo second >>/data/rows; sync");
+        cluster.stopNode("node-2");
+        cluster.startNode("node-3");
+        cluster.startNode("node-2");
+
+        cluster.loseHost("node-2");
+
+        user.await("/vms/db", "host", "node-3");
+        assertEquals("first second", rows());
+    }
+
+    @Test
+    void aFlushWaitsForASecondHostUnlessOneCopyIsAllowed() throws Exception {
+        runOn("node-1", "");
+        cluster.stopNode("node-3");
+        shell("db", "sync");
+        await("node-3 is out of sync", () -> mirror().inSyncHosts().size() == 2);
+        // A file in place of its records keeps node-2 from following, while the cluster keeps its majority.
+        Path records = cluster.member("node-2").data().resolve("mirrors");
+        Path aside = Files.move(records, records.resolveSibling("aside"));
+        Files.createFile(records);
+        try {
+            user.out("restart db");
+            Future<String> flush = inBackground(() -> shell("db", "echo alone >>/data/rows; sync"));
+            user.await("/vms/db", "", "waiting for its disk writes");
+            assertFalse(flush.isDone());
+
+            user.out("volume update rows --min-copies 1");
+
+            flush.get();
+            assertEquals(1, mirror().inSyncHosts().size());
+        } finally {
+            Files.delete(records);
+            Files.move(aside, records);
+        }
+        cluster.startNode("node-3");
+        awaitState("healthy");
+        assertNotEquals(-1, find("node-2", "alone"));
+    }
+
+    @Test
+    void aCheckRepairsACopyOnlyIfMostCopiesAgree() throws Exception {
+        runOn("node-2", "");
+        user.out("stop db");
+        await("the regions are clean", () -> List.of("node-1", "node-2", "node-3").stream()
+                .allMatch(this::isClean));
+
+        damage("node-3", "first", 'x');
+        user.out("cluster check");
+        assertNotEquals(-1, find("node-3", "first"));
+
+        damage("node-3", "first", 'x');
+        damage("node-1", "first", 'y');
+        Cli.Answer check = user.type("cluster check");
+
+        assertEquals(1, check.code());
+        assertTrue(check.out().contains("volume rows: its copies differ in 1 of "), check.out());
+        awaitState("degraded");
+        assertTrue(find("node-1", "yirst") > 0 && find("node-2", "first") > 0 && find("node-3", "xirst") > 0);
+        user.out("volume snapshot rows --name kept");
+        user.out("volume reset --forget rows rows@kept");
+        awaitState("healthy");
+        user.out("cluster check");
+    }
+
+    private boolean isClean(String host) {
+        try {
+            return DirtyRegionFile.read(copyOn(host).resolve("delta.mirror"), 4).isEmpty();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Test
+    void aVolumeBecomesReplicatedAndLocalAgain() throws Exception {
+        user.out("volume create rows --size 16MiB --host node-2");
+        user.out(RUN + "db" + MOUNT);
+        shell("db", "echo first >/data/rows; sync");
+
+        user.out("volume update rows --durability replicated");
+        assertEquals("pending", state());
+        user.out("stop db");
+        awaitState("healthy");
+        Path standby = copyOn("node-3");
+        assertNotEquals(-1, find("node-3", "first"));
+
+        user.out("volume update rows --durability local");
+        assertEquals("single", state());
+        await("the standby copy is deleted", () -> Files.notExists(standby));
+        user.out("start db");
+        shell("db", "echo second >>/data/rows; sync");
+        assertEquals("first second", rows());
+    }
+
+    @Test
+    void aVmsOwnDiskFailsOverAndIsResetWithTheVm() throws Exception {
+        user.with(
+                        "deploy",
+                        "name: app\nvms: [{" + VM + "name: db, restart: always, durability: replicated, " + on("node-2")
+                                + "}]")
+                .ok();
+        shell("db", "echo first >>/notes; sync");
+        user.out("migrate db --to node-3");
+        shell("db", "echo moved >>/notes; sync");
+        user.awaitFailoverReady("db");
+
+        cluster.loseHost("node-3");
+
+        user.await("/vms/db", "host", "node-2");
+        assertEquals("first\nmoved\n", shell("db", "cat /notes"));
+        user.out("reset db --forget");
+        shell("db", "echo again >>/notes; sync");
+        cluster.startNode("node-3");
+        user.out("migrate db --to node-1");
+        assertEquals("again\n", shell("db", "cat /notes"));
+        user.out("deployment rm --force app");
+        await("no host has a copy", () -> cluster.members().stream()
+                .allMatch(host -> host.data().resolve("mirrors").toFile().list().length == 0));
+    }
+}

@@ -1,0 +1,76 @@
+package dev.stardust.ops.volume;
+
+import dev.stardust.ops.resource.Volumes.CopyState;
+import dev.stardust.scheduler.placement.StandbyPlan;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/** Derives the state of a mirror's copies from the cluster state. Internal: not part of the supported API. */
+public record MirrorState(Picture picture, String name, MirrorEntry entry) {
+    public CopyState state() {
+        if (!entry.isCurrent(Mirrors.era(picture))) {
+            return entry.foundNoCopy(Mirrors.era(picture), picture.living())
+                    ? new CopyState("unavailable", "no living host has a copy since the recovery of the cluster")
+                    : new CopyState(
+                            "syncing", "the hosts are comparing their copies after the recovery of the cluster");
+        }
+        List<String> good = Mirrors.survivors(picture, name);
+        if (good.isEmpty()) {
+            List<String> down = entry.inSyncHosts().stream()
+                    .filter(picture.hosts()::containsKey)
+                    .toList();
+            return new CopyState(
+                    "unavailable",
+                    down.isEmpty()
+                            ? "no host has the latest writes"
+                            : "the latest writes are only on " + names(down) + ", which must be started");
+        }
+        String hosts = "all flushed writes are on " + names(good);
+        if (entry.mismatch() != null) {
+            return new CopyState("degraded", entry.mismatch() + ": see 'stardust cluster check'");
+        }
+        if (picture.hosts().size() == 1) {
+            return new CopyState("single", hosts + ", the cluster's only host");
+        }
+        if (good.size() >= StandbyPlan.wantedCopies(picture)) {
+            return new CopyState("healthy", hosts);
+        }
+        return incomplete(
+                hosts + (good.size() < entry.minCopies() ? ", and further flushes wait for a second host" : ""));
+    }
+
+    private CopyState incomplete(String good) {
+        List<Copy> copies = entry.copies().stream()
+                .filter(copy -> picture.hosts().containsKey(copy.host()))
+                .toList();
+        List<String> down = copies.stream()
+                .map(Copy::host)
+                .filter(host -> !picture.living().contains(host))
+                .toList();
+        List<String> behind = copies.stream()
+                .filter(copy -> !copy.inSync() && !down.contains(copy.host()))
+                .map(Copy::host)
+                .toList();
+        if (!down.isEmpty()) {
+            return new CopyState("degraded", good + "; down: " + names(down));
+        }
+        if (!behind.isEmpty()) {
+            boolean firstCopy = copies.stream().noneMatch(copy -> copy.state() == MirrorEntry.State.STALE);
+            return new CopyState(firstCopy ? "syncing" : "degraded", good + "; catching up: " + names(behind));
+        }
+        long usable = picture.living().stream()
+                .filter(host -> !picture.full().contains(host))
+                .count();
+        return usable > copies.size()
+                ? new CopyState("syncing", good + "; another host is about to get a copy")
+                : new CopyState("degraded", good + "; every other host is down or full");
+    }
+
+    private String names(List<String> hosts) {
+        return hosts.stream().map(picture::hostName).sorted().collect(Collectors.joining(", "));
+    }
+}

@@ -1,0 +1,73 @@
+package dev.stardust.ops.volume;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.vm.actor.VolumeOrder.Verb;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Makes a volume replicated or local, and sets how many hosts its flushes must reach. */
+record VolumeDurability(Catalog catalog, VolumeContents contents) {
+    CompletionStage<?> update(String name, Volumes.Update request) {
+        Integer minCopies = request.minCopies();
+        if (request.durability() == null && minCopies == null) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "nothing to update: specify the durability or the minimum of copies");
+        }
+        if (minCopies != null && minCopies != 1 && minCopies != 2) {
+            throw new ClusterException(ErrorCode.USAGE, "the minimum of copies must be 1 or 2, not " + minCopies);
+        }
+        boolean local = request.durability() != null && !VolumeService.isReplicated(request.durability());
+        CompletionStage<Volume> recorded = catalog.change("updating volume " + name, picture -> {
+            picture.requireLevel(HostEntry.MIRROR_LEVEL);
+            VolumeEntry volume = VolumeRules.find(picture, name);
+            boolean replicated = request.durability() == null
+                    ? volume.replicated() != null || DiskReplicas.exists(picture, name)
+                    : !local;
+            if (!replicated && minCopies != null) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "cannot set the minimum of copies: volume " + name
+                                + " would be local. Add '--durability replicated'");
+            }
+            if (local) {
+                requireNoReplicatingVm(picture, name);
+            }
+            boolean allowsOne = replicated && (minCopies == null ? volume.minCopies() != null : minCopies == 1);
+            return contents.put(picture, name, volume.withDurability(replicated, allowsOne ? 1 : null));
+        });
+        // The entry goes first, because the host would otherwise replicate the volume again.
+        return local
+                ? recorded.thenCompose(done -> catalog.current()).thenCompose(now -> dropCopies(now, name))
+                : recorded;
+    }
+
+    private static void requireNoReplicatingVm(Picture picture, String name) {
+        List<String> users = picture.usersOf(name).stream()
+                .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream()
+                        .anyMatch(mount -> mount.name().equals(name) && mount.replicated() != null))
+                .toList();
+        if (!users.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot make volume " + name + " local: VM " + String.join(", ", users)
+                            + " mounts it as replicated. Detach the volume with 'stardust device rm', or remove the VM");
+        }
+    }
+
+    private CompletionStage<?> dropCopies(Picture picture, String name) {
+        VolumeEntry volume = VolumeRules.find(picture, name);
+        return DiskReplicas.exists(picture, name)
+                ? contents.send(picture, Verb.MAKE_LOCAL, name, volume, volume.origin())
+                        .thenAccept(done -> done.reply().orThrow())
+                : CompletableFuture.completedStage(null);
+    }
+}

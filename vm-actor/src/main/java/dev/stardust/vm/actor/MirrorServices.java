@@ -1,0 +1,63 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.mirror.host.MirrorHost;
+import dev.stardust.vm.volume.LayerSealer;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/** Gives a host's mirrors access to its VMs, volumes and events. */
+record MirrorServices(HostServices host, ChunkNode chunks, Supplier<EventLog> events) implements MirrorHost {
+    @Override
+    public Use useOf(String vm, String name) throws IOException {
+        Optional<VmRecord> writer = host.records
+                .find(vm)
+                .filter(record -> DiskReplicas.parse(name).isPresent()
+                        || record.spec().extras().volumes().stream()
+                                .anyMatch(mount -> mount.name().equals(name) && !mount.readOnly()));
+        return writer.map(VmRecord::state)
+                .map(state -> state.rests() || state == VmState.SLEEPING ? Use.IDLE : Use.ACTIVE)
+                .orElse(Use.NONE);
+    }
+
+    @Override
+    public void setAsideLeftover(String volume) throws IOException {
+        host.disks.volumes().setAsideLeftover(volume);
+    }
+
+    @Override
+    public void identify(String volume) throws IOException {
+        host.disks.volumes().identify(volume);
+    }
+
+    @Override
+    public void restoreReplica(String volume) {
+        host.replicas.orElseThrow().restoreIfStale(volume);
+    }
+
+    @Override
+    public void endReplica(String name) throws IOException {
+        host.replicas.orElseThrow().end(name);
+    }
+
+    @Override
+    public String seal(DiskLayers copy) throws IOException {
+        ChunkTier ring = chunks.tier();
+        String manifest = new LayerSealer(chunks).seal(copy, ring).hex();
+        ring.sync();
+        return manifest;
+    }
+
+    @Override
+    public void report(String name, String text) {
+        DiskReplicas.parse(name)
+                .ifPresentOrElse(
+                        disk -> events.get().addForVm(disk.vm(), disk.vmId(), "disk " + disk.number() + ": " + text),
+                        () -> events.get().add("volume", name, text));
+    }
+}

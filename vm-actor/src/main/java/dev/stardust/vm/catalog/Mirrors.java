@@ -1,0 +1,186 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.spec.VolumeMount;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Relates mirrors to their volumes, VMs and hosts, and builds their transactions.
+ *
+ * <p>While a name also has an entry in {@link Kind#REPLICAS}, its mirror has acknowledged no flush, and that replica
+ * has the data. Internal: not part of the supported API.
+ */
+public final class Mirrors {
+    /** The setting with the era of {@link MirrorEntry#generation}. */
+    public static final String ERA = "mirror-era";
+
+    private static final Instant ERA_EPOCH = Instant.parse("2026-01-01T00:00:00Z");
+    private static final Duration ERA_STEP = Duration.ofSeconds(10);
+
+    private Mirrors() {}
+
+    /** Whether disks may become mirrors. An older node would fail a VM over without them, even after a downtime. */
+    public static boolean areEnabled(Picture picture) {
+        return !picture.hosts().isEmpty()
+                && picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.MIRROR_LEVEL);
+    }
+
+    public static long era(Picture picture) {
+        return picture.find(Kind.SETTINGS, ERA).map(Long::parseLong).orElse(0L);
+    }
+
+    /** Returns the era of a recovered cluster state. The time keeps two restores of one backup apart. */
+    public static long nextEra(Picture rewound, Instant now) {
+        return Math.max(era(rewound) + 1, Duration.between(ERA_EPOCH, now).dividedBy(ERA_STEP));
+    }
+
+    /** Returns the names that the mirrors of a VM's replicated disks and of its volumes would have. */
+    public static List<String> namesOf(ResolvedSpec vm) {
+        return Stream.concat(
+                        DiskReplicas.disksOf(vm).stream().map(disk -> DiskReplicas.name(vm, disk)),
+                        vm.extras().volumes().stream().map(VolumeMount::name))
+                .toList();
+    }
+
+    /** Returns the VMs that use a disk or volume. */
+    public static List<String> usersOf(Picture picture, String name) {
+        return DiskReplicas.parse(name)
+                .map(disk -> Stream.of(disk.vm())
+                        .filter(vm -> picture.vms().containsKey(vm)
+                                && Objects.requireNonNullElse(picture.idOf(vm), "")
+                                        .equals(disk.vmId()))
+                        .toList())
+                .orElseGet(() -> picture.usersOf(name));
+    }
+
+    /** Returns the host on which a disk or volume is wanted; empty if it has been removed. */
+    public static Optional<String> owner(Picture picture, String name) {
+        return DiskReplicas.parse(name).isEmpty()
+                ? picture.find(Kind.VOLUMES, name).map(VolumeEntry::host)
+                : usersOf(picture, name).stream()
+                        .flatMap(vm -> picture.find(Kind.PLACEMENTS, vm).stream())
+                        .map(Placement::host)
+                        .findFirst();
+    }
+
+    /** Returns the hosts to which a disk or volume is moving. */
+    public static List<String> targets(Picture picture, String name) {
+        Stream<String> moves = Stream.concat(usersOf(picture, name).stream(), Stream.of(MoveEntry.nameOfVolume(name)));
+        return Stream.concat(
+                        moves.flatMap(move -> picture.goingTo(move).stream()),
+                        picture.find(Kind.VOLUMES, name).map(VolumeEntry::copyOn).stream())
+                .distinct()
+                .toList();
+    }
+
+    /** Returns the living hosts that have every acknowledged write. */
+    public static List<String> survivors(Picture picture, String name) {
+        return picture.find(Kind.MIRRORS, name).filter(entry -> entry.isCurrent(era(picture))).stream()
+                .flatMap(entry -> entry.inSyncHosts().stream())
+                .filter(picture.living()::contains)
+                .toList();
+    }
+
+    /** Whether the data is available without a host: from a replica in the chunk store, or from another copy. */
+    public static boolean existsWithout(Picture picture, String name, String host) {
+        return picture.find(Kind.REPLICAS, name).isPresent()
+                || survivors(picture, name).stream().anyMatch(other -> !other.equals(host));
+    }
+
+    /** Returns the hosts that have all mirrors of these names in sync; empty if none of the names has a mirror. */
+    public static Set<String> hostsWithAll(Picture picture, List<String> names) {
+        Set<String> hosts = null;
+        for (String name : names) {
+            if (picture.find(Kind.MIRRORS, name).isPresent()) {
+                hosts = hosts == null ? new HashSet<>(picture.living()) : hosts;
+                hosts.retainAll(survivors(picture, name));
+            }
+        }
+        return hosts == null ? Set.of() : hosts;
+    }
+
+    /** Returns the mirrors that have a copy on a host, by name. */
+    public static List<Map.Entry<String, MirrorEntry>> on(Picture picture, String host) {
+        return picture.all(Kind.MIRRORS).entrySet().stream()
+                .filter(mirror -> mirror.getValue().copyOn(host).isPresent())
+                .toList();
+    }
+
+    /** Returns the number of hosts that a flush must reach. */
+    public static int minCopies(Picture picture, String name) {
+        List<String> users = usersOf(picture, name);
+        boolean allowsOne =
+                picture.find(Kind.VOLUMES, name).map(VolumeEntry::minCopies).equals(Optional.of(1))
+                        || (!users.isEmpty()
+                                && users.stream()
+                                        .allMatch(vm -> Objects.equals(
+                                                picture.vms().get(vm).ruled().minCopies(), 1)));
+        // A replica in the chunk store is given up only for two copies, as long as that is possible.
+        boolean converts = picture.find(Kind.REPLICAS, name).isPresent()
+                && picture.living().size() > 1;
+        return picture.hosts().size() < 2 || (allowsOne && !converts) ? 1 : 2;
+    }
+
+    /** Returns the conditions that an entry and the host on which its disk is wanted are unchanged. */
+    public static List<Compare> unchanged(Picture picture, String name) {
+        return List.of(
+                picture.unchanged(Kind.MIRRORS, name),
+                picture.unchanged(Kind.REPLICAS, name),
+                DiskReplicas.parse(name)
+                        .map(disk -> picture.unchanged(Kind.PLACEMENTS, disk.vm()))
+                        .orElseGet(() -> picture.unchanged(Kind.VOLUMES, name)));
+    }
+
+    /** Returns the operations that store an entry. Once it can acknowledge flushes, a replica would become outdated. */
+    public static List<Op> put(Picture picture, String name, MirrorEntry entry) {
+        List<Op> ops = new ArrayList<>(List.of(Kind.MIRRORS.put(name, entry)));
+        if ((entry.inSyncHosts().size() >= entry.minCopies() || entry.forkedAt() != 0)
+                && picture.find(Kind.REPLICAS, name).isPresent()) {
+            ops.add(Kind.REPLICAS.delete(name));
+        }
+        return ops;
+    }
+
+    /** Returns the transaction that replaces an entry, unless it has changed. Its result is whether it did. */
+    public static Change<Boolean> replace(Picture picture, String name, MirrorEntry from, MirrorEntry next) {
+        return picture.find(Kind.MIRRORS, name).equals(Optional.of(from))
+                ? new Change<>(unchanged(picture, name), put(picture, name, next), true)
+                : new Change<>(List.of(), List.of(), false);
+    }
+
+    /**
+     * Returns the transaction with which a standby's host takes an unused volume from a host that is gone. It writes
+     * nothing unless {@code host} is the first that can. A node that was merely stopped is expected back.
+     */
+    public static Change<Boolean> adoptUnused(Picture picture, String name, String host) {
+        VolumeEntry volume = picture.volumes().get(name);
+        boolean due = volume != null
+                && !picture.living().contains(volume.host())
+                && (picture.stateOf(volume.host()) == HostState.DEAD
+                        || picture.find(Kind.SHUTDOWNS, volume.host()).isPresent())
+                && !picture.isGathering()
+                && picture.usersOf(name).isEmpty()
+                && targets(picture, name).isEmpty()
+                && survivors(picture, name).indexOf(host) == 0;
+        return due
+                ? new Change<>(
+                        Stream.concat(
+                                        unchanged(picture, name).stream(),
+                                        Stream.of(picture.unchanged(Kind.ALIVE, volume.host())))
+                                .toList(),
+                        List.of(Kind.VOLUMES.put(name, volume.movedTo(host))),
+                        true)
+                : new Change<>(List.of(), List.of(), false);
+    }
+}

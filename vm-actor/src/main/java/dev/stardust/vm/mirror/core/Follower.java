@@ -1,0 +1,89 @@
+package dev.stardust.vm.mirror.core;
+
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.mirror.MirrorMessage.Regions;
+
+/** What a primary knows about one standby. */
+final class Follower {
+    /** The steps of a connection. */
+    enum Phase {
+        OFFLINE,
+        /** The standby has yet to send its regions. */
+        GREETING,
+        /** The source has yet to send its regions. */
+        SURVEYING,
+        COMPARING,
+        /** The standby is equal to the primary copy at the end of its stream. */
+        LIVE
+    }
+
+    Copy copy;
+    Phase phase = Phase.OFFLINE;
+
+    /** Identifies the current connection, and tags the requests for it. */
+    int link;
+
+    /** Whether every written region must be compared. */
+    boolean full;
+
+    Regions regions;
+    Comparison comparison;
+
+    long syncedId = -1;
+    long syncedGeneration;
+    long sentBytes;
+    long releasedBytes;
+
+    /** The requests that the standby has not responded to. */
+    int unanswered;
+
+    /** When the standby last responded, or began to owe a response. */
+    long progressMs;
+
+    /** When the standby stopped being live. */
+    long behindSinceMs;
+
+    long reconnectMs;
+    int failures;
+
+    Follower(Copy copy, long nowMs) {
+        this.copy = copy;
+        behindSinceMs = nowMs;
+        reconnectMs = nowMs;
+    }
+
+    boolean isLive() {
+        return phase == Phase.LIVE;
+    }
+
+    /** Whether the standby has accepted this primary. */
+    boolean isConnected() {
+        return phase.compareTo(Phase.SURVEYING) >= 0;
+    }
+
+    boolean getsWrites() {
+        return phase.compareTo(Phase.COMPARING) >= 0;
+    }
+
+    /** Whether the standby has been equal to the primary copy and has synced, on this connection. */
+    boolean hasCaughtUp() {
+        return isLive() && syncedId >= 0;
+    }
+
+    long backlogBytes() {
+        return sentBytes - releasedBytes;
+    }
+
+    void reset(long nowMs) {
+        behindSinceMs = isLive() ? progressMs : behindSinceMs;
+        progressMs = nowMs;
+        phase = Phase.OFFLINE;
+        regions = null;
+        comparison = null;
+        syncedId = -1;
+        syncedGeneration = 0;
+        sentBytes = 0;
+        releasedBytes = 0;
+        unanswered = 0;
+    }
+}

@@ -1,0 +1,420 @@
+package dev.stardust.vm.mirror.core;
+
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.catalog.MirrorEntry.State;
+import dev.stardust.vm.mirror.MirrorMessage;
+import dev.stardust.vm.mirror.MirrorMessage.Checkpoint;
+import dev.stardust.vm.mirror.MirrorMessage.Clean;
+import dev.stardust.vm.mirror.MirrorMessage.Compare;
+import dev.stardust.vm.mirror.MirrorMessage.Failed;
+import dev.stardust.vm.mirror.MirrorMessage.Flush;
+import dev.stardust.vm.mirror.MirrorMessage.Hello;
+import dev.stardust.vm.mirror.MirrorMessage.Opened;
+import dev.stardust.vm.mirror.MirrorMessage.Regions;
+import dev.stardust.vm.mirror.MirrorMessage.Released;
+import dev.stardust.vm.mirror.MirrorMessage.Repair;
+import dev.stardust.vm.mirror.MirrorMessage.Synced;
+import dev.stardust.vm.mirror.MirrorMessage.Write;
+import dev.stardust.vm.mirror.MirrorMessage.Zero;
+import dev.stardust.vm.mirror.RegionLayout;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+
+/**
+ * Forwards the writes of one source to the standbys, confirms its flushes, and keeps the mirror's entry true. An instance
+ * lasts as long as its connection to the source. It must start from an entry that its host has just written, so that
+ * no proposal of an earlier instance can still commit. Not thread-safe.
+ */
+public final class MirrorPrimary {
+    /** How long a guest waits for a standby that the mirror can do without. */
+    private static final long STALL_MS = 5_000;
+
+    /** How long a standby that the mirror needs may be silent before it gets a new connection. */
+    private static final long SILENCE_MS = 60_000;
+
+    /** An idle standby is pinged after this time, so that both ends notice a dead connection. */
+    private static final long PING_MS = 2_000;
+
+    /** The primary's environment. No method blocks for the network or calls back into the primary. */
+    public interface Effects {
+        long nowMs();
+
+        void toSource(MirrorMessage message);
+
+        /** Opens a connection, which accepts messages at once. Its end is reported to {@link #disconnected}. */
+        void connect(int link, Copy standby);
+
+        void toStandby(int link, MirrorMessage message);
+
+        void disconnect(int link);
+
+        /** Writes {@code next} if the entry is still {@code from}. Keeps trying until the entry has changed. */
+        void propose(MirrorEntry from, MirrorEntry next);
+
+        String newCopyId();
+
+        void scrubbed(ScrubResult result);
+    }
+
+    private final String name;
+    private final Opened source;
+    private final RegionLayout layout;
+    private final long cleanAfterMs;
+    private final Effects effects;
+    private final Followers followers;
+    private MirrorEntry entry;
+    private CopyPlan plan;
+
+    /** Whether the plan was computed for the current entry. An older plan would undo the last change. */
+    private boolean planned = true;
+
+    /** A change of {@link #entry} that may commit at any time, even after its request has timed out. */
+    private MirrorEntry proposal;
+
+    private long flushId;
+    private long confirmedId = -1;
+    private long flushWaitsSinceMs;
+    private long receivedBytes;
+    private long releasedBytes;
+    private boolean failed;
+    private boolean mayBeDirty = true;
+    private Cleaning cleaning = Cleaning.IDLE;
+    private long checkpointId;
+    private long checkpointMs;
+    private Scrub scrub;
+    private String mismatch;
+
+    /** The steps that clear the dirty regions. A checkpoint is void once any standby may have missed it. */
+    private enum Cleaning {
+        IDLE,
+        REQUESTED,
+        REQUESTED_BUT_VOID,
+        SYNCING
+    }
+
+    /**
+     * @param cleanAfterMs how long a region stays dirty after its last write, at least. Marking it again costs a sync
+     */
+    public MirrorPrimary(
+            String name,
+            MirrorEntry entry,
+            CopyPlan plan,
+            Opened source,
+            RegionLayout layout,
+            long cleanAfterMs,
+            Effects effects) {
+        this.name = name;
+        this.plan = plan;
+        this.source = source;
+        this.layout = layout;
+        this.cleanAfterMs = cleanAfterMs;
+        this.effects = effects;
+        followers = new Followers(effects, layout, source.sizeBytes());
+        flushId = source.flush();
+        flushWaitsSinceMs = effects.nowMs();
+        checkpointMs = effects.nowMs();
+        mismatch = entry.mismatch();
+        follow(entry);
+    }
+
+    /**
+     * Takes a newer entry with the same primary. The primary copy's record must have its generation already. The owner
+     * closes this instance when the entry has another primary.
+     */
+    public void entryChanged(MirrorEntry next) {
+        if (next.generation() > entry.generation()) {
+            follow(next);
+            planned = false;
+            advance();
+        }
+    }
+
+    private void follow(MirrorEntry next) {
+        entry = next;
+        proposal = null;
+        followers.setCopies(next.copies().stream()
+                .filter(copy -> !copy.id().equals(next.primary()))
+                .toList());
+        followers.all().stream().filter(Follower::isLive).forEach(follower -> flush(follower, false));
+        voidCheckpoint();
+    }
+
+    /** Takes a message of the source. Returns false if the source has violated the protocol. */
+    public boolean fromSource(MirrorMessage message) {
+        receivedBytes += MirrorMessage.weightOf(message);
+        if (message instanceof Write || message instanceof Zero) {
+            mayBeDirty = true;
+            for (Follower follower : followers.all()) {
+                if (follower.getsWrites()) {
+                    followers.send(follower, message);
+                }
+            }
+        } else if (message instanceof Flush flush) {
+            onFlush(flush);
+        } else if (!onResponse(message)) {
+            return false;
+        }
+        advance();
+        // Repairs for every standby may arrive while the window is full.
+        return receivedBytes - releasedBytes
+                <= layout.windowBytes() * (2 + followers.all().size());
+    }
+
+    private void onFlush(Flush flush) {
+        if (confirmedId >= flushId) {
+            flushWaitsSinceMs = effects.nowMs();
+        }
+        flushId = Math.max(flushId, flush.id());
+        if (flush.checkpoint()) {
+            cleaning = cleaning == Cleaning.REQUESTED ? Cleaning.SYNCING : Cleaning.IDLE;
+            checkpointId = flushId;
+            mayBeDirty = cleaning == Cleaning.IDLE;
+        }
+        for (Follower follower : followers.all()) {
+            if (follower.isLive()) {
+                flush(follower, flush.checkpoint());
+            }
+        }
+    }
+
+    private void flush(Follower follower, boolean checkpoint) {
+        followers.send(follower, new Flush(flushId, follower.copy.inSync() ? entry.generation() : 0, checkpoint));
+    }
+
+    private boolean onResponse(MirrorMessage message) {
+        if (message instanceof Repair repair) {
+            mayBeDirty = true;
+            followers.onLink(repair.tag()).filter(Follower::getsWrites).ifPresent(follower -> {
+                follower.comparison.fetched();
+                followers.send(follower, repair);
+            });
+        } else if (message instanceof Compare compare) {
+            followers.onLink(compare.tag()).ifPresent(follower -> followers.send(follower, compare));
+        } else if (message instanceof Regions regions) {
+            followers.onLink(regions.tag()).ifPresent(follower -> followers.surveyed(follower, regions));
+        } else if (message instanceof Failed) {
+            failed = true;
+        } else {
+            return false;
+        }
+        if (scrub != null) {
+            scrub.receive(null, message);
+        }
+        return true;
+    }
+
+    public void fromStandby(int link, MirrorMessage message) {
+        followers.onLink(link).ifPresent(follower -> {
+            followers.receive(follower, message);
+            if (scrub != null) {
+                scrub.receive(follower, message);
+            }
+            advance();
+            if (!follower.copy.inSync() && follower.hasCaughtUp()) {
+                proposeChange();
+            }
+        });
+    }
+
+    public void disconnected(int link) {
+        followers.onLink(link).ifPresent(followers::disconnect);
+        advance();
+    }
+
+    /** Acts on the time that has passed, and on the plan for the current entry. */
+    public void tick(CopyPlan current) {
+        plan = current;
+        planned = true;
+        long nowMs = effects.nowMs();
+        for (Follower follower : followers.all()) {
+            long silentMs = nowMs - follower.progressMs;
+            if (follower.phase == Follower.Phase.OFFLINE) {
+                if (nowMs >= follower.reconnectMs && !failed && plan.alive().contains(follower.copy.host())) {
+                    followers.connect(follower, hello(follower.copy));
+                }
+            } else if (followers.isAwaited(follower)) {
+                boolean dispensable = follower.getsWrites() && isDispensable(follower, Follower::isConnected);
+                if (silentMs >= (dispensable || follower.phase == Follower.Phase.GREETING ? STALL_MS : SILENCE_MS)) {
+                    followers.disconnect(follower);
+                }
+            } else if (follower.isLive() && silentMs >= PING_MS) {
+                flush(follower, false);
+            }
+        }
+        advance();
+        clean(nowMs);
+        proposeChange();
+    }
+
+    private Hello hello(Copy copy) {
+        boolean inSync = copy.inSync() || isProposed(copy);
+        boolean creates = !inSync && copy.state() == State.NEW;
+        return new Hello(name, copy.id(), entry.generation(), inSync, creates, source.sizeBytes(), source.origin());
+    }
+
+    private boolean isProposed(Copy copy) {
+        return proposal != null && proposal.copy(copy.id()).filter(Copy::inSync).isPresent();
+    }
+
+    /** Whether enough other in-sync copies meet a condition. */
+    private boolean isDispensable(Follower follower, Predicate<Follower> condition) {
+        long others = followers.all().stream()
+                .filter(other -> !other.equals(follower) && other.copy.inSync() && condition.test(other))
+                .count();
+        return 1 + others >= entry.minCopies();
+    }
+
+    private void advance() {
+        long backlogBytes = 0;
+        for (Follower follower : followers.all()) {
+            if (followers.advance(follower)) {
+                flush(follower, false);
+            }
+            if (!follower.isLive()) {
+                voidCheckpoint();
+            }
+            backlogBytes = Math.max(backlogBytes, follower.backlogBytes());
+        }
+        if (receivedBytes - backlogBytes - releasedBytes >= layout.messageBytes()) {
+            releasedBytes = receivedBytes - backlogBytes;
+            effects.toSource(new Released(releasedBytes));
+        }
+        confirm();
+        advanceScrub();
+    }
+
+    /** A standby that has caught up takes part in flushes, so that it has every acknowledged write when it is added. */
+    private void confirm() {
+        long id = flushId;
+        int inSync = 1;
+        for (Follower follower : followers.all()) {
+            if (follower.copy.inSync()) {
+                inSync++;
+                id = Math.min(id, follower.syncedGeneration == entry.generation() ? follower.syncedId : -1);
+            } else if (follower.hasCaughtUp() || isProposed(follower.copy)) {
+                id = Math.min(id, follower.syncedId);
+            }
+        }
+        if (id > confirmedId && inSync >= entry.minCopies() && !failed) {
+            confirmedId = id;
+            flushWaitsSinceMs = effects.nowMs();
+            effects.toSource(new Synced(id, entry.generation()));
+        }
+    }
+
+    private void voidCheckpoint() {
+        mayBeDirty = true;
+        cleaning = switch (cleaning) {
+            case IDLE, SYNCING -> Cleaning.IDLE;
+            case REQUESTED, REQUESTED_BUT_VOID -> Cleaning.REQUESTED_BUT_VOID;
+        };
+    }
+
+    /** Regions stay dirty while any listed copy is away, so that it later gets only those. */
+    private void clean(long nowMs) {
+        if (failed || nowMs - checkpointMs < cleanAfterMs || !followers.every(Follower::hasCaughtUp)) {
+            return;
+        }
+        if (cleaning == Cleaning.SYNCING && followers.every(follower -> follower.syncedId >= checkpointId)) {
+            effects.toSource(new Clean());
+            followers.all().forEach(follower -> followers.send(follower, new Clean()));
+            cleaning = Cleaning.IDLE;
+        }
+        if (cleaning == Cleaning.IDLE && mayBeDirty) {
+            cleaning = Cleaning.REQUESTED;
+            checkpointMs = nowMs;
+            effects.toSource(new Checkpoint());
+        }
+    }
+
+    private void proposeChange() {
+        if (proposal == null && planned) {
+            MirrorEntry next = nextEntry();
+            if (!next.copies().equals(entry.copies())
+                    || next.minCopies() != entry.minCopies()
+                    || !Objects.equals(next.mismatch(), entry.mismatch())) {
+                proposal = next;
+                effects.propose(entry, next);
+            }
+        }
+    }
+
+    private MirrorEntry nextEntry() {
+        if (failed) {
+            return entry.inSyncHosts().size() > 1
+                    ? entry.without(copy -> copy.id().equals(entry.primary()))
+                    : entry;
+        }
+        List<Copy> copies = new ArrayList<>(entry.copies());
+        for (Follower follower : followers.all()) {
+            Copy copy = follower.copy;
+            copies.set(copies.indexOf(copy), new Copy(copy.id(), copy.host(), nextState(follower)));
+        }
+        List<Copy> planned = plan.applyTo(copies, entry.primary(), effects::newCopyId);
+        return entry.with(plan.minimumFor(entry, planned), planned, mismatch);
+    }
+
+    /** The last standby stays in sync while it is away, because it can still replace the primary. */
+    private State nextState(Follower follower) {
+        if (!follower.copy.inSync()) {
+            return follower.hasCaughtUp() && follower.syncedId >= confirmedId ? State.IN_SYNC : follower.copy.state();
+        }
+        long nowMs = effects.nowMs();
+        boolean late = !follower.isLive() && nowMs - follower.behindSinceMs >= STALL_MS;
+        boolean leaves = follower.isConnected()
+                ? late
+                        && confirmedId < flushId
+                        && nowMs - flushWaitsSinceMs >= STALL_MS
+                        && isDispensable(follower, Follower::isLive)
+                : (late || !plan.alive().contains(follower.copy.host()))
+                        && isDispensable(follower, Follower::isConnected);
+        return leaves ? State.STALE : State.IN_SYNC;
+    }
+
+    /**
+     * Starts to compare all copies, or changes the pace of that. {@link Effects#scrubbed} gets the result.
+     *
+     * @param pauseMs the least time from one region to the next
+     */
+    public void scrub(long pauseMs) {
+        if (scrub == null) {
+            scrub = new Scrub(effects, followers, layout.regions(source.sizeBytes()));
+        }
+        scrub.pace(pauseMs);
+    }
+
+    private void advanceScrub() {
+        if (scrub == null) {
+            return;
+        }
+        scrub.advance();
+        if (scrub.isDone()) {
+            ScrubResult result = scrub.result();
+            scrub = null;
+            if (result.undecided() > 0) {
+                mismatch = result.mismatch();
+            } else if (result.complete() && result.copies() == entry.copies().size()) {
+                mismatch = null;
+            }
+            effects.scrubbed(result);
+        }
+    }
+
+    /** Whether every in-sync standby has been reconciled, so that {@link #scrub} covers it. */
+    public boolean isReconciled() {
+        return followers.every(follower -> !follower.copy.inSync() || follower.hasCaughtUp());
+    }
+
+    /** Whether all copies are in sync and clean, and the entry needs no change. */
+    public boolean isSettled() {
+        return proposal == null
+                && scrub == null
+                && cleaning == Cleaning.IDLE
+                && !mayBeDirty
+                && confirmedId >= flushId
+                && followers.every(follower -> follower.copy.inSync() && follower.unanswered == 0);
+    }
+}

@@ -1,0 +1,45 @@
+package dev.stardust.vm.mirror.host;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.util.UUID;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/** The services that all mirrors of the host {@code self} share. */
+record MirrorContext(
+        String self,
+        Catalog catalog,
+        CopyFiles files,
+        CopyRecords records,
+        PeerPort peers,
+        MirrorHost host,
+        MirrorHost.Planner planner) {
+
+    static String newCopyId() {
+        return UUID.randomUUID().toString().replace("-", "");
+    }
+
+    /** Returns a view that includes every committed write. Blocks. */
+    Picture current() throws IOException {
+        return await(catalog.current());
+    }
+
+    /** Runs a transaction, and waits until the local view includes it. */
+    <T> T change(String what, Function<Picture, Change<T>> decide) throws IOException {
+        return await(catalog.change(what, decide)
+                .thenCompose(result -> catalog.current().thenApply(seen -> result)));
+    }
+
+    private static <T> T await(CompletionStage<T> stage) throws IOException {
+        try {
+            return stage.toCompletableFuture().join();
+        } catch (CompletionException e) {
+            throw new IOException(Causes.text(e), Causes.of(e));
+        }
+    }
+}

@@ -1,0 +1,434 @@
+package dev.stardust.vm.mirror.host;
+
+import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LeftBehind;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.mirror.MirrorMessage.Hello;
+import dev.stardust.vm.mirror.core.CopyDuty;
+import dev.stardust.vm.mirror.core.CopyPlan;
+import dev.stardust.vm.mirror.core.CopyRecord;
+import dev.stardust.vm.mirror.host.MirrorHost.Use;
+import dev.stardust.vm.mirror.host.OwnCopies.Found;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Brings this host's part in one mirror in line with the cluster state: which copy it has, where the copy's files are,
+ * and whether it is the primary or a standby. Methods block. Only one thread at a time may call them.
+ */
+final class MirrorRole {
+    private static final long QUICK_NS = TimeUnit.SECONDS.toNanos(1);
+    private static final int MAX_QUICK_STARTS = 5;
+    /** The number of callers that use the files at home. Background work leaves the files alone meanwhile. */
+    final AtomicInteger holds = new AtomicInteger();
+
+    final AtomicInteger scrubs = new AtomicInteger();
+    final OwnCopies copies;
+
+    /** The VM that last used the disk on this host, or null. */
+    volatile String writer;
+
+    private final String name;
+    private final MirrorContext context;
+    private final Plans plans;
+    private final StandbyPreparation preparation;
+    private final Runnable wake;
+    private volatile PrimarySession primary;
+    private StandbySession standby;
+
+    /** Whether this host has become the primary since its last session. */
+    private boolean tookOver;
+
+    private boolean mayBeDirty = true;
+    private long startedNs = System.nanoTime() - QUICK_NS;
+    private int quickStarts;
+
+    MirrorRole(String name, MirrorContext context, Runnable wake, Runnable progress) {
+        this.name = name;
+        this.context = context;
+        this.wake = wake;
+        plans = new Plans(name, context.planner());
+        copies = new OwnCopies(name, context, plans);
+        preparation = new StandbyPreparation(name, context, progress);
+        writer = DiskReplicas.parse(name).map(DiskReplicas.Disk::vm).orElse(null);
+    }
+
+    /** Any thread may call this. */
+    Optional<PrimarySession> primary() {
+        return Optional.ofNullable(primary).filter(session -> !session.isClosed());
+    }
+
+    Use use() throws IOException {
+        return writer == null ? Use.NONE : context.host().useOf(writer, name);
+    }
+
+    /**
+     * Takes the steps that are due.
+     *
+     * @param demanded whether the caller holds the files at home, and needs the data there
+     */
+    void reconcile(Picture picture, boolean demanded) throws IOException {
+        if (primary != null && primary.isClosed()) {
+            closePrimary();
+        }
+        boolean undisturbed = demanded || holds.get() == 0;
+        MirrorEntry entry = picture.find(Kind.MIRRORS, name).orElse(null);
+        if (entry == null) {
+            closeSessions();
+            if (undisturbed) {
+                adopt(picture);
+            }
+        } else if (correct(picture, entry, undisturbed) || !entry.isCurrent(Mirrors.era(picture))) {
+            return;
+        } else {
+            follow(picture, entry, demanded);
+        }
+        if (undisturbed) {
+            discardUnlisted(context.catalog().now());
+        }
+    }
+
+    private boolean owns(Picture picture) {
+        return Mirrors.owner(picture, name).equals(Optional.of(context.self()));
+    }
+
+    /** Gives a copy at home an entry, also if a recovery has lost it. Converts a replicated volume that is not in use. */
+    private void adopt(Picture picture) throws IOException {
+        if (!owns(picture)) {
+            return;
+        }
+        if (copies.atHome().isPresent() || (holds.get() == 0 && isConvertible(picture))) {
+            begin();
+        }
+    }
+
+    private boolean isConvertible(Picture picture) throws IOException {
+        if (!awaitsMirror(picture, name, context.self())
+                || use() == Use.ACTIVE
+                || !CopyFiles.isFree(copies.home(), false)) {
+            return false;
+        }
+        context.host().setAsideLeftover(name);
+        context.host().restoreReplica(name);
+        return Files.exists(copies.home().delta());
+    }
+
+    /** Whether a volume of a host is replicated, but has no mirror although it could. */
+    static boolean awaitsMirror(Picture picture, String name, String host) {
+        VolumeEntry volume = picture.volumes().get(name);
+        return volume != null
+                && volume.host().equals(host)
+                && volume.unfilled() == null
+                && (volume.replicated() != null
+                        || picture.find(Kind.REPLICAS, name).isPresent())
+                && picture.find(Kind.MIRRORS, name).isEmpty()
+                && Mirrors.targets(picture, name).isEmpty()
+                && Mirrors.areEnabled(picture);
+    }
+
+    /** Makes the disk at home the first copy of a mirror. */
+    void begin() throws IOException {
+        Optional<Found> present = copies.atHome();
+        tookOver = copies.register(present.isPresent() ? present.get() : copies.identifyHome());
+        mayBeDirty = true;
+        wake.run();
+    }
+
+    /** Returns whether the entry needed a correction. */
+    private boolean correct(Picture picture, MirrorEntry entry, boolean undisturbed) throws IOException {
+        long era = Mirrors.era(picture);
+        if (entry.awaitsReport(era, context.self())) {
+            closeSessions();
+            for (CopyRecord record : context.records().of(name)) {
+                context.records().store(record.promising(MirrorEntry.firstOf(era)));
+            }
+        }
+        List<Found> found = copies.all();
+        if (entry.isCurrent(era) && mayOnlySeemLost(entry, found, undisturbed)) {
+            return false;
+        }
+        Set<String> awaited = picture.isGathering() ? picture.hosts().keySet() : picture.living();
+        Optional<MirrorEntry> next = CopyDuty.correction(
+                entry, era, context.self(), found.stream().map(Found::record).toList(), awaited);
+        if (next.isEmpty()) {
+            return false;
+        }
+        closeSessions();
+        boolean changed = context.change(
+                "reporting the copy of " + DiskReplicas.describe(name),
+                now -> Mirrors.replace(now, name, entry, next.get()));
+        if (changed && entry.isCurrent(era)) {
+            context.host().report(name, "its copy on " + picture.hostName(context.self()) + " is lost or damaged");
+        }
+        wake.run();
+        return true;
+    }
+
+    /** Files at home are renamed while they are in use. The files of the last copy may be on a disk that is not mounted. */
+    private boolean mayOnlySeemLost(MirrorEntry entry, List<Found> found, boolean undisturbed) throws IOException {
+        Optional<Copy> own = entry.copyOn(context.self());
+        boolean missing = own.isPresent()
+                && context.records().find(name, own.get().id()).isPresent()
+                && found.stream()
+                        .noneMatch(copy -> copy.record().id().equals(own.get().id()));
+        return missing
+                && (!undisturbed
+                        || (holds.get() == 0 && use() == Use.ACTIVE)
+                        || entry.inSyncHosts().equals(List.of(context.self())));
+    }
+
+    private void follow(Picture picture, MirrorEntry entry, boolean demanded) throws IOException {
+        Optional<Copy> listed = entry.copyOn(context.self());
+        Found own = listed.isEmpty() ? null : copies.find(listed.get().id()).orElse(null);
+        String owner = Mirrors.owner(picture, name).orElse(null);
+        boolean owns = context.self().equals(owner);
+        if (own == null || owner == null || !entry.shouldLead(context.self(), owner, picture.living())) {
+            closePrimary();
+            if (own != null && own.atHome() && (demanded || holds.get() == 0) && mayVacate(picture)) {
+                copies.moveToStandby(own);
+            }
+            if (own != null
+                    && Mirrors.adoptUnused(picture, name, context.self()).answer()) {
+                adoptUnused();
+            }
+        } else if (owns && !own.atHome() && wantsHome(demanded)) {
+            closeSessions();
+            if (takeOver(own.record().id()).isPresent()) {
+                copies.moveHome(own);
+                wake.run();
+            }
+        } else {
+            lead(picture, entry, own, owns);
+        }
+    }
+
+    private void adoptUnused() throws IOException {
+        if (context.change("taking over volume " + name, now -> Mirrors.adoptUnused(now, name, context.self()))) {
+            String host = context.catalog().now().hostName(context.self());
+            context.host().report(name, "has moved to its standby host " + host + ", because its own host is down");
+        }
+    }
+
+    /** The files that a VM has left behind in a failover are saved as a snapshot first. */
+    private boolean mayVacate(Picture picture) throws IOException {
+        return Mirrors.usersOf(picture, name).stream().noneMatch(vm -> LeftBehind.isOn(picture, context.self(), vm))
+                && (owns(picture) || holds.get() > 0 || use() != Use.ACTIVE)
+                && CopyFiles.isFree(copies.home(), true);
+    }
+
+    private boolean wantsHome(boolean demanded) throws IOException {
+        if (demanded || copies.home().isIncoming()) {
+            // The lock of a preview is that of the standby session.
+            return copies.home().isIncoming() || CopyFiles.isFree(copies.home(), false);
+        }
+        Use use = use();
+        boolean hasDirectory = DiskReplicas.parse(name).isEmpty() || use == Use.IDLE;
+        return holds.get() == 0 && use != Use.ACTIVE && hasDirectory && CopyFiles.isFree(copies.home(), true);
+    }
+
+    private void lead(Picture picture, MirrorEntry entry, Found own, boolean owns) throws IOException {
+        if (primary != null && primary.hasWorker()) {
+            if (!owns) {
+                closePrimary();
+            }
+            return;
+        }
+        if (owns && own.atHome() && writer != null && primary == null) {
+            Optional<SourceChannel> worker =
+                    SourceChannel.toWorker(own.paths().socket(context.files().vmDirectory(writer)));
+            if (worker.isPresent()) {
+                start(own, worker.get());
+                return;
+            }
+        }
+        boolean allAlive = entry.copies().stream().map(Copy::host).allMatch(picture.living()::contains);
+        boolean hasWork = needsRepair(picture, entry, own) || (allAlive && isDirty(own));
+        if (primary != null) {
+            if (!hasWork && (primary.isSettled() || !allAlive)) {
+                closePrimary();
+            }
+        } else if (hasWork && (!own.atHome() || isIdleAtHome(owns))) {
+            closeSessions();
+            start(own, new NodeSource(context.files(), own.paths()));
+        }
+    }
+
+    private boolean isIdleAtHome(boolean owns) throws IOException {
+        return holds.get() == 0 && (!owns || use() != Use.ACTIVE) && CopyFiles.isFree(copies.home(), false);
+    }
+
+    private boolean needsRepair(Picture picture, MirrorEntry entry, Found own) {
+        CopyPlan plan = plans.of(picture, entry);
+        return scrubs.get() > 0
+                || !own.record().id().equals(entry.primary())
+                || plan.changes(entry)
+                || entry.copies().stream()
+                        .anyMatch(copy -> !copy.inSync() && plan.alive().contains(copy.host()));
+    }
+
+    private boolean isDirty(Found own) throws IOException {
+        mayBeDirty = (mayBeDirty || primary != null) && CopyFiles.isDirty(own.paths());
+        return mayBeDirty;
+    }
+
+    private void start(Found own, SourceChannel source) throws IOException {
+        try {
+            limitStarts();
+            Optional<MirrorEntry> entry = takeOver(own.record().id());
+            if (entry.isPresent()) {
+                tookOver = false;
+                mayBeDirty = true;
+                long sizeBytes = CopyFiles.sizeBytes(own.paths());
+                String origin = SharedMaps.rootOf(own.paths().extents()).hex();
+                primary = new PrimarySession(name, context, plans, entry.get(), source, sizeBytes, wake);
+                primary.start(origin);
+            }
+        } finally {
+            if (primary == null) {
+                source.close();
+            }
+        }
+    }
+
+    /** Each session begins with a transaction, so a source that keeps failing must not fill the Raft log. */
+    private void limitStarts() throws IOException {
+        long nowNs = System.nanoTime();
+        quickStarts = nowNs - startedNs < QUICK_NS ? quickStarts + 1 : 0;
+        if (quickStarts > MAX_QUICK_STARTS) {
+            throw new IOException("the connection to its disk keeps failing");
+        }
+        startedNs = nowNs;
+    }
+
+    /** Raises the generation, which voids the proposals of every earlier session. Empty if another host should lead. */
+    private Optional<MirrorEntry> takeOver(String id) throws IOException {
+        Optional<MirrorEntry> taken = context.catalog()
+                .now()
+                .find(Kind.MIRRORS, name)
+                .filter(entry -> tookOver && id.equals(entry.primary()));
+        if (taken.isEmpty()) {
+            taken = context.change("taking over " + DiskReplicas.describe(name), now -> {
+                Optional<MirrorEntry> next = now.find(Kind.MIRRORS, name)
+                        .filter(entry -> entry.isCurrent(Mirrors.era(now))
+                                && entry.copy(id).isPresent()
+                                && entry.shouldLead(
+                                        context.self(), Mirrors.owner(now, name).orElse(""), now.living()))
+                        .map(entry -> entry.ledBy(id));
+                return new Change<>(
+                        Mirrors.unchanged(now, name),
+                        next.map(entry -> Mirrors.put(now, name, entry)).orElse(List.of()),
+                        next);
+            });
+        }
+        tookOver = taken.isPresent();
+        if (tookOver) {
+            long generation = taken.get().generation();
+            context.records().update(name, id, record -> record.leading(generation));
+        }
+        return taken;
+    }
+
+    /** Whether this host is the primary, and has the data at home. */
+    boolean isHome(MirrorEntry entry) throws IOException {
+        return copies.atHome()
+                .filter(copy -> copy.record().id().equals(entry.primary()))
+                .isPresent();
+    }
+
+    private void discardUnlisted(Picture seen) throws IOException {
+        long era = Mirrors.era(seen);
+        for (CopyRecord record : context.records().of(name)) {
+            if (CopyDuty.fate(seen.find(Kind.MIRRORS, name), era, record) == CopyDuty.Fate.KEEP) {
+                continue;
+            }
+            Found copy = copies.find(record.id()).orElse(null);
+            boolean atHome = copy != null && copy.atHome();
+            if (atHome && (seen.find(Kind.MIRRORS, name).isEmpty() || !mayVacate(seen))) {
+                continue; // Without an entry, the files are those of an ordinary volume or VM.
+            }
+            Picture now = context.current();
+            CopyDuty.Fate fate = CopyDuty.fate(now.find(Kind.MIRRORS, name), Mirrors.era(now), record);
+            if (fate == CopyDuty.Fate.KEEP) {
+                continue;
+            }
+            if (atHome) {
+                copies.moveToStandby(copy);
+                wake.run();
+            } else {
+                closeStandby();
+                if (fate == CopyDuty.Fate.SAVE && copy != null) {
+                    copies.save(copy);
+                }
+                copies.delete(record);
+            }
+        }
+    }
+
+    /** Accepts a primary. The caller must run the session. Throws with the reason for a refusal. */
+    Found accept(Hello hello, StandbySession session) throws IOException {
+        Optional<String> refusal = context.records().find(name, hello.copy()).flatMap(record -> record.refusal(hello));
+        if (refusal.isPresent()) {
+            throw new IOException(refusal.get());
+        }
+        closeSessions();
+        tookOver = false;
+        mayBeDirty = true;
+        if (copies.find(hello.copy()).isEmpty()) {
+            if (!hello.creates()) {
+                wake.run();
+                throw new IOException("it has lost its copy");
+            }
+            preparation.create(hello);
+        }
+        Found copy = copies.find(hello.copy()).orElseThrow();
+        if (copy.atHome()) {
+            if (holds.get() > 0 || !mayVacate(context.catalog().now())) {
+                throw new IOException("a VM has yet to release its copy");
+            }
+            copies.moveToStandby(copy);
+            copy = copies.find(hello.copy()).orElseThrow();
+        }
+        preparation.adapt(hello, copy);
+        context.files().loadChunks(copy.paths());
+        standby = session;
+        return copy;
+    }
+
+    /** Closes the node's own use of the files at home. */
+    void releaseHome() throws IOException {
+        if (primary != null && !primary.hasWorker() && copies.atHome().isPresent()) {
+            closePrimary();
+        }
+    }
+
+    private void closePrimary() {
+        if (primary != null) {
+            primary.close();
+            primary = null;
+        }
+    }
+
+    private void closeStandby() {
+        if (standby != null) {
+            standby.close();
+            standby = null;
+        }
+    }
+
+    void closeSessions() {
+        closePrimary();
+        closeStandby();
+    }
+}

@@ -1,0 +1,173 @@
+package dev.stardust.vm.mirror.host;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.mirror.CopyPaths;
+import dev.stardust.vm.mirror.DirtyRegionFile;
+import dev.stardust.vm.mirror.core.CopyPlan;
+import dev.stardust.vm.mirror.core.CopyRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Finds, creates, moves and deletes this host's copies of one mirror. The caller closes their sessions first. */
+record OwnCopies(String name, MirrorContext context, Plans plans) {
+    /** A copy with its files. */
+    record Found(CopyRecord record, CopyPaths paths, boolean atHome) {}
+
+    CopyPaths home() {
+        return context.files().home(name);
+    }
+
+    List<Found> all() throws IOException {
+        List<Found> found = new ArrayList<>();
+        for (CopyRecord record : context.records().of(name)) {
+            context.files()
+                    .locate(record)
+                    .ifPresent(paths -> found.add(new Found(record, paths, paths.equals(home()))));
+        }
+        return found;
+    }
+
+    Optional<Found> find(String id) throws IOException {
+        return all().stream().filter(copy -> copy.record.id().equals(id)).findFirst();
+    }
+
+    Optional<Found> atHome() throws IOException {
+        return all().stream().filter(Found::atHome).findFirst();
+    }
+
+    /** Makes the disk at home a copy, which no entry lists yet. */
+    Found identifyHome() throws IOException {
+        context.host().endReplica(name);
+        CopyRecord record = CopyRecord.first(MirrorContext.newCopyId(), name, 0);
+        context.records().store(record);
+        CopyFiles.identify(home(), record.id());
+        return new Found(record, home(), true);
+    }
+
+    /** Creates the mirror's entry with the copy at home as its primary, unless the disk is not wanted here. */
+    boolean register(Found copy) throws IOException {
+        Optional<String> unwritten = unwrittenOrigin(copy.paths);
+        return context.change("replicating " + DiskReplicas.describe(name), picture -> {
+            if (picture.find(Kind.MIRRORS, name).isPresent()
+                    || !Mirrors.owner(picture, name).equals(Optional.of(context.self()))) {
+                return new Change<>(List.of(), List.of(), false);
+            }
+            MirrorEntry entry = firstEntry(picture, copy.record.id());
+            List<Op> ops = new ArrayList<>(Mirrors.put(picture, name, entry));
+            // Until a standby is in sync, a failover starts from the origin.
+            unwritten
+                    .filter(origin -> entry.minCopies() > 1
+                            && picture.find(Kind.REPLICAS, name).isEmpty())
+                    .ifPresent(origin -> ops.add(Kind.REPLICAS.put(name, ReplicaEntry.of(context.self(), origin))));
+            // A later VM that does not ask for replication must not take it away.
+            picture.find(Kind.VOLUMES, name)
+                    .filter(volume -> volume.replicated() == null)
+                    .ifPresent(volume -> ops.add(Kind.VOLUMES.put(name, volume.withDurability(true, null))));
+            return new Change<>(Mirrors.unchanged(picture, name), ops, true);
+        });
+    }
+
+    private MirrorEntry firstEntry(Picture picture, String id) {
+        MirrorEntry alone = MirrorEntry.of(Mirrors.era(picture), picture.revision(), id, context.self());
+        CopyPlan plan = plans.of(picture, alone);
+        return alone.startingWith(plan.minCopies(), plan.applyTo(alone.copies(), id, MirrorContext::newCopyId));
+    }
+
+    private Optional<String> unwrittenOrigin(CopyPaths paths) throws IOException {
+        ChunkId origin = SharedMaps.rootOf(paths.extents());
+        if (origin.isZero() || !CopyFiles.isFree(paths, false)) {
+            return Optional.empty();
+        }
+        try (MachineDisk disk = context.files().open(paths, MachineDisk.Use.READ)) {
+            boolean[] written = {false};
+            disk.forEachWritten(block -> written[0] = true);
+            return written[0] ? Optional.empty() : Optional.of(origin.hex());
+        }
+    }
+
+    /** Moves a copy out of the way of the volume's or the VM's other files. */
+    void moveToStandby(Found copy) throws IOException {
+        context.files().move(copy.paths, context.files().standby(copy.record.id()));
+    }
+
+    /** Replaces the disk at home. A copy there is moved away, so that it gets the fate that it is due. */
+    void moveHome(Found copy) throws IOException {
+        vacateHome();
+        context.files().move(copy.paths, home());
+        identifyVolume();
+    }
+
+    void preview(Found copy) throws IOException {
+        vacateHome();
+        context.files().preview(copy.paths, home());
+        identifyVolume();
+    }
+
+    private void identifyVolume() throws IOException {
+        if (DiskReplicas.parse(name).isEmpty()) {
+            context.host().identify(name);
+        }
+    }
+
+    private void vacateHome() throws IOException {
+        Optional<Found> other = atHome();
+        if (other.isPresent()) {
+            moveToStandby(other.get());
+        }
+        if (DiskReplicas.parse(name).isEmpty()) {
+            context.host().setAsideLeftover(name);
+        }
+    }
+
+    /** Deletes a record and its standby directory. Files at home become an ordinary disk. */
+    void delete(CopyRecord record) throws IOException {
+        if (context.files().locate(record).equals(Optional.of(home()))) {
+            CopyFiles.disown(home());
+        }
+        context.files().delete(context.files().standby(record.id()));
+        context.records().delete(record);
+    }
+
+    /** Makes the files at home an ordinary disk, unless they are a known copy. A disk of another image has the same home. */
+    void disownUnknown() throws IOException {
+        if (DirtyRegionFile.copyOf(home().dirtyRegions())
+                .filter(context.records().ids()::contains)
+                .isEmpty()) {
+            CopyFiles.disown(home());
+        }
+    }
+
+    /** Saves a copy as a volume snapshot, because it may have writes that the cluster has continued without. */
+    void save(Found copy) throws IOException {
+        String volume = DiskReplicas.parse(name)
+                .map(disk -> disk.vm() + "-disk-" + disk.number())
+                .orElse(name);
+        String snapshot = volume + "@diverged-" + copy.record.id().substring(0, 8);
+        var lease = context.files().chunks().store().lease();
+        try (lease) {
+            VolumeSnapshot content = VolumeSnapshot.now(
+                    context.host().seal(copy.paths.layers()), Math.toIntExact(CopyFiles.sizeBytes(copy.paths) >> 20));
+            context.change(
+                    "saving a copy of " + DiskReplicas.describe(name),
+                    picture -> new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.put(snapshot, content)), true));
+        }
+        context.host()
+                .report(
+                        name,
+                        "a copy may have writes that the recovered cluster lacks, so it was saved as volume snapshot "
+                                + snapshot);
+    }
+}

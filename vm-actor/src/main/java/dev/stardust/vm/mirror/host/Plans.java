@@ -1,0 +1,48 @@
+package dev.stardust.vm.mirror.host;
+
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.mirror.core.CopyPlan;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+
+/** Provides the current plan of one mirror, and times the absence of its copies' hosts. Thread-safe. */
+final class Plans {
+    /** A reboot takes less. After it the host gets only the changed regions, where a replacement needs all. */
+    private static final long REPLACE_AFTER_NS = TimeUnit.MINUTES.toNanos(10);
+
+    private final String name;
+    private final MirrorHost.Planner planner;
+    private final Map<String, Long> awaySinceNs = new HashMap<>();
+    private Inputs inputs;
+    private CopyPlan plan;
+
+    /** A picture has no {@code equals}, so each new one leads to a new plan. */
+    private record Inputs(Picture picture, MirrorEntry entry, Set<String> overdue) {}
+
+    Plans(String name, MirrorHost.Planner planner) {
+        this.name = name;
+        this.planner = planner;
+    }
+
+    synchronized CopyPlan of(Picture picture, MirrorEntry entry) {
+        long nowNs = System.nanoTime();
+        Set<String> away = entry.copies().stream()
+                .map(MirrorEntry.Copy::host)
+                .filter(host -> !picture.living().contains(host))
+                .collect(Collectors.toSet());
+        awaySinceNs.keySet().retainAll(away);
+        Set<String> overdue = away.stream()
+                .filter(host -> nowNs - awaySinceNs.computeIfAbsent(host, first -> nowNs) >= REPLACE_AFTER_NS)
+                .collect(Collectors.toSet());
+        Inputs now = new Inputs(picture, entry, overdue);
+        if (!now.equals(inputs)) {
+            plan = planner.plan(picture, name, entry, overdue);
+            inputs = now;
+        }
+        return plan;
+    }
+}

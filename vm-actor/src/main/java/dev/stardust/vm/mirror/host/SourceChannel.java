@@ -1,0 +1,49 @@
+package dev.stardust.vm.mirror.host;
+
+import dev.stardust.vm.mirror.MirrorConnection;
+import dev.stardust.vm.mirror.MirrorMessage;
+import dev.stardust.vm.mirror.MirrorSource;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** A primary's connection to its source, which is in a worker or in the node. */
+interface SourceChannel extends MirrorSource.Link {
+    /** Blocks until the source's next message. */
+    MirrorMessage receive() throws IOException;
+
+    /** Connects to a worker; empty if none listens. */
+    static Optional<SourceChannel> toWorker(Path socket) {
+        if (!Files.exists(socket, LinkOption.NOFOLLOW_LINKS) || Files.isSymbolicLink(socket)) {
+            return Optional.empty();
+        }
+        try {
+            return Optional.of(
+                    new Worker(new MirrorConnection(SocketChannel.open(UnixDomainSocketAddress.of(socket)))));
+        } catch (IOException e) {
+            return Optional.empty(); // A killed worker has left the socket behind.
+        }
+    }
+
+    /** The source in a VM's worker. */
+    record Worker(MirrorConnection connection) implements SourceChannel {
+        @Override
+        public MirrorMessage receive() throws IOException {
+            return connection.receive();
+        }
+
+        @Override
+        public void send(MirrorMessage message) {
+            connection.send(message);
+        }
+
+        @Override
+        public void close() {
+            connection.close();
+        }
+    }
+}
