@@ -2,6 +2,7 @@ package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.bench.dashboard.DashboardCommand;
 import dev.stardust.chaos.bench.density.DensityCommand;
+import dev.stardust.chaos.bench.disks.DisksCommand;
 import dev.stardust.chaos.bench.migrate.MigrateCommand;
 import dev.stardust.chaos.bench.network.NetworkCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;
@@ -22,6 +23,7 @@ public final class Benches {
         all.put("copy", new CopyCommand());
         all.put("dashboard", new DashboardCommand());
         all.put("density", new DensityCommand());
+        all.put("disks", new DisksCommand());
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());
         all.put("memory", new MemoryBenchCommand());

@@ -20,6 +20,7 @@ public final class Soaks {
         all.put("leases", new LeasesCommand());
         all.put("link", new LinkCommand());
         all.put("packages", new PackagesCommand());
+        all.put("postgres", new PostgresCommand());
         all.put("store", new StoreSoak());
         all.put("upgrade", new UpgradeCommand());
         return all;

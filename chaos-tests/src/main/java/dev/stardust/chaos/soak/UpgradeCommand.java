@@ -158,6 +158,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             leaveIdleVms(first);
         }
         UpgradeApplication application = releaseIsAtLeast("0.3") ? new UpgradeApplication(cluster, first) : null;
+        UpgradeWriter writer = releaseIsAtLeast("0.3") ? new UpgradeWriter(cluster, first) : null;
         runGuest(first, "one", first);
         runGuest(first, "two", second);
 
@@ -166,6 +167,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         step("settings that the old leader would ignore are refused", () -> refusesNewSettings(second));
         if (application != null) {
             step("tokens, replicas and their network work across versions", () -> application.requireIntact(second));
+            step("a guest flushes to its replicated volume across versions", () -> writer.requireProgress(first));
         }
         Member third = cluster.start("node-3", ports + 20, older);
         step("an old node joins through an upgraded node", () -> cluster.join(third, second));
@@ -173,6 +175,9 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         step("upgrade node-1", () -> replace(first, "one"));
         require(uptimeS(first) > uptimeS, "the Linux guest did not keep running during the upgrade");
         step("upgraded nodes work with the last old node", () -> workTogether(first, third));
+        if (writer != null) {
+            step("an old worker flushes through an upgraded node", () -> writer.requireProgress(first));
+        }
         runGuest(third, "three", third);
         step("upgrade node-3", () -> replace(third, "three"));
         run(third, "stop", "three");
@@ -188,6 +193,9 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         if (application != null) {
             step("tokens, replicas and their network are intact", () -> application.requireIntact(first));
             step("the old deployment scales, with its stored secret", () -> application.scale(first));
+            step(
+                    "the replicated volume becomes a mirror, and survives its host",
+                    () -> writer.convertAndFailOver(first, second));
         }
     }
 

@@ -49,9 +49,11 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     /** Returns where the fake guest's files are in a copy's delta, or -1 if they lack the text. */
-    private int find(String host, String text) throws IOException {
+    private int find(String host, String text) {
         try (var delta = Files.newInputStream(copyOn(host).resolve("delta"))) {
             return new String(delta.readNBytes(1 << 16), StandardCharsets.ISO_8859_1).indexOf(text);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
@@ -65,7 +67,7 @@ class JvmMirrorTest extends OnThreeHosts {
 
     private void runOn(String host, String options) throws Exception {
         user.out("volume create rows --durability replicated --size 16MiB --host " + host);
-        user.out(RUN + "db " + options + MOUNT);
+        user.out(RUN + "db" + options + MOUNT);
         shell("db", "echo first >/data/rows; sync");
         awaitState("healthy");
     }
@@ -81,8 +83,8 @@ class JvmMirrorTest extends OnThreeHosts {
         List<String> commands = List.of(
                 "restart db",
                 "migrate db --to node-3",
-                "snapshot create db --name saved",
-                "snapshot restore db saved --forget",
+                "snapshot create db",
+                "snapshot create db --name saved;snapshot restore db saved --forget",
                 "sleep db;wake db",
                 "sleep db;migrate db --to node-1;wake db",
                 "stop db;migrate db --to node-2;start db",
@@ -161,7 +163,7 @@ class JvmMirrorTest extends OnThreeHosts {
 
     @Test
     void aStaleCopyIsRepairedBeforeItsHostStartsTheVm() throws Exception {
-        runOn("node-2", "--restart always");
+        runOn("node-2", " --restart always");
         user.awaitFailoverReady("db");
         user.out("drain node-1");
         cluster.stopNode("node-3");
@@ -189,7 +191,8 @@ class JvmMirrorTest extends OnThreeHosts {
         try {
             user.out("restart db");
             Future<String> flush = inBackground(() -> shell("db", "echo alone >>/data/rows; sync"));
-            user.await("/vms/db", "", "waiting for its disk writes");
+            await("the primary has the write", () -> find("node-1", "alone") > 0);
+            assertEquals(-1, find("node-2", "alone"));
             assertFalse(flush.isDone());
 
             user.out("volume update rows --min-copies 1");

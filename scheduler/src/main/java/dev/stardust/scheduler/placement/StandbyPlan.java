@@ -56,7 +56,7 @@ public final class StandbyPlan {
         return picture.find(Kind.VOLUMES, mirror).map(VolumeEntry::sizeMib).orElse(0);
     }
 
-    /** @param overdue the hosts that have been away for too long to be waited for */
+    /** @param overdue the hosts that have been away for too long to be waited for, or keep losing their copies */
     public static CopyPlan of(Picture picture, String name, MirrorEntry entry, Set<String> overdue) {
         return new StandbyPlan(picture, name, entry).plan(overdue);
     }
@@ -74,7 +74,9 @@ public final class StandbyPlan {
                 && picture.hosts().get(host).level() >= HostEntry.MIRROR_LEVEL;
         boolean found = true;
         while (found && chosen.size() < wantedCopies(picture)) {
-            found = choose(takesCopy.or(host -> hasCopy(host) && !overdue.contains(host)));
+            found = choose(host -> overdue.contains(host)
+                    ? takesCopy.test(host) && hasCopy(host)
+                    : takesCopy.test(host) || hasCopy(host));
         }
         // A guest must not wait for absent hosts while another host could take its writes.
         found = true;

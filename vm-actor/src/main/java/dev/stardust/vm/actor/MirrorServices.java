@@ -54,6 +54,11 @@ record MirrorServices(HostServices host, ChunkNode chunks, Supplier<EventLog> ev
     }
 
     @Override
+    public void failVm(String vm, String reason) {
+        host.workers.fail(vm, reason);
+    }
+
+    @Override
     public void report(String name, String text) {
         DiskReplicas.parse(name)
                 .ifPresentOrElse(

@@ -3,7 +3,6 @@ package dev.stardust.vm.mirror;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.chunk.store.UnsupportedVersionException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -65,17 +64,17 @@ public final class DirtyRegionFile implements AutoCloseable {
         return new DirtyRegionFile(NativeFile.openWrite(path));
     }
 
-    /** Returns the id of the copy; empty if the file is missing or damaged. A worker may have written any content. */
+    /** Returns the id of the copy; empty if the file is missing or damaged. A worker may have written any content, so another version counts as damage. */
     public static Optional<String> copyOf(Path path) throws IOException {
         if (!Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS)) {
             return Optional.empty();
         }
         try (DirtyRegionFile file = new DirtyRegionFile(NativeFile.openRead(path))) {
             ByteBuffer header = file.sector.buffer();
-            if (!file.readSector(0) || header.getLong(0) != MAGIC) {
+            if (!file.readSector(0) || header.getLong(0) != MAGIC || header.getInt(Long.BYTES) != VERSION) {
                 return Optional.empty();
             }
-            UnsupportedVersionException.check(path, header.getInt(Long.BYTES), VERSION);
+
             return Optional.of(StandardCharsets.US_ASCII
                     .decode(header.slice(ID_AT, ID_BYTES))
                     .toString());

@@ -10,6 +10,7 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
@@ -68,6 +69,13 @@ final class FrozenDisks {
 
     /** Freezes the disks and volumes of a stopped VM. Returns the new layer of each, or 0 if it is unchanged. */
     int[] freeze(ResolvedSpec vm) throws IOException {
+        VmMirrors.Holds holds = disks.volumes().holdMirrors(vm);
+        try (holds) {
+            return freezeHeld(vm);
+        }
+    }
+
+    private int[] freezeHeld(ResolvedSpec vm) throws IOException {
         int own = vm.disks().size();
         int[] layers = new int[own + vm.extras().volumes().size()];
         for (int i = 0; i < layers.length; i++) {

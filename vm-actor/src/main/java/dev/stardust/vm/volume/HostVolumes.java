@@ -18,6 +18,7 @@ import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.mirror.CopyPaths;
@@ -105,6 +106,9 @@ public final class HostVolumes {
      * @throws IOException with a message for the user, also if the volume is smaller than requested
      */
     public DiskFiles disk(VolumeMount volume) throws IOException {
+        if (copyIn(folder(volume.name())).isIncoming()) {
+            return describe(volume); // The node has these files open until the migration commits.
+        }
         DiskLayers layers = free(volume);
         Path extents = layers.extents(layers.ground());
         ChunkId root = SharedMaps.rootOf(extents);
@@ -136,6 +140,11 @@ public final class HostVolumes {
     /** Connects the volumes to the host's mirrors. */
     public void mirrorBy(HostMirrors service) {
         mirrors = Optional.of(service);
+    }
+
+    /** Holds the mirrors of a VM's disks and volumes; null if the host has no mirrors. Internal: not part of the supported API. */
+    public VmMirrors.Holds holdMirrors(ResolvedSpec vm) throws IOException {
+        return mirrors.isEmpty() ? null : new VmMirrors(mirrors.get(), vm).hold();
     }
 
     /** Holds the mirror of a volume; null if the host has no mirrors. */

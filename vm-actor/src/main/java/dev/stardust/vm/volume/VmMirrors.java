@@ -60,16 +60,21 @@ public record VmMirrors(HostMirrors mirrors, ResolvedSpec vm) {
      * @param acquires false for an incoming migration, whose source is still the primary
      */
     public Holds holdForStart(boolean acquires) throws IOException {
-        announce();
         if (acquires) {
             mirrors.catchUpIf(vm.extras().replicatesDisks()
                     || vm.extras().volumes().stream().anyMatch(volume -> volume.replicated() != null));
         }
         return holding(mirrors, Mirrors.namesOf(vm), (name, hold) -> {
+            announce(); // Without a hold, the host could forget the writer of a new volume.
             if (acquires && mirrors.knows(name) && !mirrors.isReadOnlyCopy(name)) {
                 hold.acquire();
             }
         });
+    }
+
+    /** Keeps repairs away from the files of a stopped VM. */
+    public Holds hold() throws IOException {
+        return holding(mirrors, Mirrors.namesOf(vm), (name, hold) -> {});
     }
 
     /** Brings the data of a stopped VM that has just moved here to its home. */

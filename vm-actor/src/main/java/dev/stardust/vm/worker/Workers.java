@@ -262,6 +262,13 @@ public final class Workers implements AutoCloseable {
         }));
     }
 
+    /** Reports a VM's machine as failed, for a fault that its worker cannot see. Internal: not part of the supported API. */
+    public void fail(String vm, String reason) {
+        loop.execute(() -> machine(vm)
+                .ifPresent(machine -> listener.machineChanged(
+                        new MachineInfo(vm, machine.epoch(), machine.tag(), Phase.FAILED, reason))));
+    }
+
     /** Waits for a destroy request. A dedicated worker that is blocked on pages is killed instead. */
     CompletionStage<Void> destroying(RemoteMachine machine, CompletableFuture<Void> asked) {
         return call(() -> {

@@ -113,9 +113,13 @@ public final class PgbenchPart {
     }
 
     private double pgbench(String vm, int seconds) {
-        String output = shell(vm, "PGDATABASE=postgres pgbench -h /tmp -U postgres -c " + CLIENTS + " -T " + seconds);
+        return rateIn(shell(vm, "PGDATABASE=postgres pgbench -h /tmp -U postgres -c " + CLIENTS + " -T " + seconds));
+    }
+
+    /** Returns the transactions a second in the output of pgbench. */
+    public static double rateIn(String output) {
         Matcher rate = RATE.matcher(output);
-        ToolException.require(rate.find(), "pgbench printed no transaction rate in VM " + vm + ": " + output);
+        ToolException.require(rate.find(), "pgbench printed no transaction rate: " + output);
         return Double.parseDouble(rate.group(1));
     }
 

@@ -16,6 +16,18 @@ public final class ThreeNodes {
     private ThreeNodes() {}
 
     public static LocalCluster start(Teardown teardown) throws IOException {
+        LocalCluster cluster = prepare(teardown);
+        cluster.form(TIMEOUT_MS);
+        return cluster;
+    }
+
+    public static LocalCluster startWithTls(Teardown teardown) throws IOException {
+        LocalCluster cluster = prepare(teardown);
+        cluster.formWithTls(TIMEOUT_MS);
+        return cluster;
+    }
+
+    private static LocalCluster prepare(Teardown teardown) throws IOException {
         Path directory = Files.createTempDirectory("stardust-cluster-");
         teardown.add(() -> LocalCluster.deleteTree(directory));
         LocalCluster cluster = teardown.add(new LocalCluster(directory, List.of()));
@@ -23,7 +35,6 @@ public final class ThreeNodes {
         for (int n = 1; n <= NODES; n++) {
             cluster.add(n, portBase);
         }
-        cluster.form(TIMEOUT_MS);
         return cluster;
     }
 

@@ -18,8 +18,8 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarFile;
 
-/** Creates the layers and images of the density benchmark. */
-final class DensityImages {
+/** Creates the layers and images of benchmarks. Internal: not part of the supported API. */
+public final class DensityImages {
     private DensityImages() {}
 
     /** Returns a tar of Debian's minimal system with Python. */
@@ -68,7 +68,7 @@ final class DensityImages {
     }
 
     /** Writes an image in the format of {@code docker save}. */
-    static Path archive(Path file, List<Path> layers) throws IOException {
+    public static Path archive(Path file, List<Path> layers) throws IOException {
         List<String> names = new ArrayList<>();
         List<String> digests = new ArrayList<>();
         try (TarArchiveOutputStream tar = open(file)) {

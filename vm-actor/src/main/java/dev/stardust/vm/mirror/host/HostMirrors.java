@@ -20,6 +20,7 @@ import dev.stardust.vm.mirror.MirrorMessage.Refusal;
 import dev.stardust.vm.mirror.core.ScrubResult;
 import java.io.Closeable;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +32,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -50,8 +50,7 @@ public final class HostMirrors implements AutoCloseable {
     /** Every mirror is looked at once in this many passes, which notices lost files and hosts that stay away. */
     private static final int FULL_PASS = 20;
 
-    /** Limits the threads that connections can occupy before they have named a copy. */
-    private static final int MAX_GREETINGS = 64;
+    private static final long GREETING_MS = 15_000;
 
     private static final RetryPolicy WORKER_WAIT = RetryPolicy.everyMs(1).withinSeconds(10);
     private static final RetryPolicy ENTRY_WAIT = RetryPolicy.FAST.withinSeconds(1);
@@ -59,7 +58,7 @@ public final class HostMirrors implements AutoCloseable {
     private final MirrorContext context;
     private final Lane lane = Background.shared().lane("mirrors");
     private final AtomicBoolean passQueued = new AtomicBoolean();
-    private final Semaphore greetings = new Semaphore(MAX_GREETINGS);
+    private final Greetings greetings = new Greetings();
 
     /** Guarded by this. */
     private final Map<String, HostMirror> mirrors = new HashMap<>();
@@ -333,20 +332,27 @@ public final class HostMirrors implements AutoCloseable {
      * @param mode the byte after {@link PeerPort#MAGIC}
      */
     public void accept(SocketChannel socket, Closeable owner, byte mode) throws IOException {
-        if (!started || closed || !greetings.tryAcquire()) {
+        InetAddress peer = socket.socket().getInetAddress();
+        if (!started || closed || !greetings.begin(peer)) {
             owner.close();
             return;
         }
         Background.shared().run("mirror-standby", () -> {
             try (owner) {
-                serve(socket, owner, mode);
+                serve(socket, owner, mode, peer);
             } catch (IOException | RuntimeException e) {
                 LOG.debug("a connection of a primary has ended: {}", e.toString());
             }
         });
     }
 
-    private void serve(SocketChannel socket, Closeable owner, byte mode) throws IOException {
+    private void serve(SocketChannel socket, Closeable owner, byte mode, InetAddress peer) throws IOException {
+        AtomicBoolean greeted = new AtomicBoolean();
+        lane.after(GREETING_MS, () -> {
+            if (!greeted.get()) {
+                hangUp(owner);
+            }
+        });
         MirrorConnection connection = null;
         try {
             Hello hello;
@@ -357,7 +363,8 @@ public final class HostMirrors implements AutoCloseable {
                 }
                 hello = first;
             } finally {
-                greetings.release();
+                greeted.set(true);
+                greetings.end(peer);
             }
             mirror(hello.mirror()).serve(hello, connection);
         } catch (IOException | RuntimeException e) {
@@ -369,6 +376,14 @@ public final class HostMirrors implements AutoCloseable {
             if (connection != null) {
                 connection.close();
             }
+        }
+    }
+
+    private static void hangUp(Closeable connection) {
+        try {
+            connection.close();
+        } catch (IOException e) {
+            LOG.debug("cannot close a slow connection: {}", e.toString());
         }
     }
 

@@ -12,7 +12,7 @@ public interface MirrorHost {
     /** Chooses the hosts of a mirror's copies. */
     @FunctionalInterface
     interface Planner {
-        /** @param overdue the hosts that have been away for too long to be waited for */
+        /** @param overdue the hosts that have been away for too long to be waited for, or keep losing their copies */
         CopyPlan plan(Picture picture, String name, MirrorEntry entry, Set<String> overdue);
     }
 
@@ -42,6 +42,9 @@ public interface MirrorHost {
 
     /** Durably stores a copy as chunks, and returns its manifest. */
     String seal(DiskLayers copy) throws IOException;
+
+    /** Ends a VM's machine as a failure, after which its restart policy applies. */
+    void failVm(String vm, String reason);
 
     /** Adds an event about a disk or volume. */
     void report(String name, String text);

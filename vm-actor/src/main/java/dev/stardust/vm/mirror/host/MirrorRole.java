@@ -21,7 +21,6 @@ import java.nio.file.Files;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -29,8 +28,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * and whether it is the primary or a standby. Methods block. Only one thread at a time may call them.
  */
 final class MirrorRole {
-    private static final long QUICK_NS = TimeUnit.SECONDS.toNanos(1);
-    private static final int MAX_QUICK_STARTS = 5;
+
     /** The number of callers that use the files at home. Background work leaves the files alone meanwhile. */
     final AtomicInteger holds = new AtomicInteger();
 
@@ -45,6 +43,7 @@ final class MirrorRole {
     private final Plans plans;
     private final StandbyPreparation preparation;
     private final Runnable wake;
+    private final SessionBackoff backoff = new SessionBackoff(System::nanoTime);
     private volatile PrimarySession primary;
     private StandbySession standby;
 
@@ -52,8 +51,6 @@ final class MirrorRole {
     private boolean tookOver;
 
     private boolean mayBeDirty = true;
-    private long startedNs = System.nanoTime() - QUICK_NS;
-    private int quickStarts;
 
     MirrorRole(String name, MirrorContext context, Runnable wake, Runnable progress) {
         this.name = name;
@@ -81,6 +78,7 @@ final class MirrorRole {
      */
     void reconcile(Picture picture, boolean demanded) throws IOException {
         if (primary != null && primary.isClosed()) {
+            backoff.ended();
             closePrimary();
         }
         boolean undisturbed = demanded || holds.get() == 0;
@@ -106,12 +104,28 @@ final class MirrorRole {
 
     /** Gives a copy at home an entry, also if a recovery has lost it. Converts a replicated volume that is not in use. */
     private void adopt(Picture picture) throws IOException {
+        Optional<Found> home = copies.atHome();
+        if (home.isPresent()
+                && wasDeleted(picture, home.get().record())
+                && wasDeleted(context.current(), home.get().record())) {
+            copies.delete(home.get().record());
+        }
         if (!owns(picture)) {
             return;
+        }
+        if (copies.atHome().isPresent()) {
+            copies.setAsideLeftover();
         }
         if (copies.atHome().isPresent() || (holds.get() == 0 && isConvertible(picture))) {
             begin();
         }
+    }
+
+    /** Whether a copy's mirror had an entry, which no recovery can have lost. A namesake must not inherit such a copy. */
+    private boolean wasDeleted(Picture picture, CopyRecord record) {
+        return picture.find(Kind.MIRRORS, name).isEmpty()
+                && record.inSyncAt() != 0
+                && MirrorEntry.eraOf(record.inSyncAt()) == Mirrors.era(picture);
     }
 
     private boolean isConvertible(Picture picture) throws IOException {
@@ -171,6 +185,13 @@ final class MirrorRole {
                 now -> Mirrors.replace(now, name, entry, next.get()));
         if (changed && entry.isCurrent(era)) {
             context.host().report(name, "its copy on " + picture.hostName(context.self()) + " is lost or damaged");
+            if (entry.primaryHost().equals(Optional.of(context.self())) && holds.get() == 0 && use() == Use.ACTIVE) {
+                context.host()
+                        .failVm(
+                                writer,
+                                "this host's copy of " + DiskReplicas.describe(name)
+                                        + " is damaged: check that disk. The next start uses the data of a standby");
+            }
         }
         wake.run();
         return true;
@@ -285,7 +306,7 @@ final class MirrorRole {
 
     private void start(Found own, SourceChannel source) throws IOException {
         try {
-            limitStarts();
+            backoff.start();
             Optional<MirrorEntry> entry = takeOver(own.record().id());
             if (entry.isPresent()) {
                 tookOver = false;
@@ -300,16 +321,6 @@ final class MirrorRole {
                 source.close();
             }
         }
-    }
-
-    /** Each session begins with a transaction, so a source that keeps failing must not fill the Raft log. */
-    private void limitStarts() throws IOException {
-        long nowNs = System.nanoTime();
-        quickStarts = nowNs - startedNs < QUICK_NS ? quickStarts + 1 : 0;
-        if (quickStarts > MAX_QUICK_STARTS) {
-            throw new IOException("the connection to its disk keeps failing");
-        }
-        startedNs = nowNs;
     }
 
     /** Raises the generation, which voids the proposals of every earlier session. Empty if another host should lead. */
@@ -369,7 +380,7 @@ final class MirrorRole {
             } else {
                 closeStandby();
                 if (fate == CopyDuty.Fate.SAVE && copy != null) {
-                    copies.save(copy);
+                    copies.save(copy.paths(), record.id());
                 }
                 copies.delete(record);
             }
@@ -408,6 +419,7 @@ final class MirrorRole {
 
     /** Closes the node's own use of the files at home. */
     void releaseHome() throws IOException {
+        backoff.reset();
         if (primary != null && !primary.hasWorker() && copies.atHome().isPresent()) {
             closePrimary();
         }

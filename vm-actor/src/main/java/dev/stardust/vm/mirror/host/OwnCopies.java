@@ -17,6 +17,7 @@ import dev.stardust.vm.mirror.DirtyRegionFile;
 import dev.stardust.vm.mirror.core.CopyPlan;
 import dev.stardust.vm.mirror.core.CopyRecord;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -127,6 +128,20 @@ record OwnCopies(String name, MirrorContext context, Plans plans) {
         if (other.isPresent()) {
             moveToStandby(other.get());
         }
+        setAsideLeftover();
+        // A recovery can bring back the entry of a mirror that has since become an ordinary disk.
+        boolean recovered = context.catalog()
+                .now()
+                .find(Kind.MIRRORS, name)
+                .filter(entry -> entry.forkedAt() != 0)
+                .isPresent();
+        if (recovered && Files.exists(home().delta()) && !home().isMirrored()) {
+            save(home(), MirrorContext.newCopyId());
+        }
+    }
+
+    /** Moves the directory of an earlier volume with this name out of the way. */
+    void setAsideLeftover() throws IOException {
         if (DiskReplicas.parse(name).isEmpty()) {
             context.host().setAsideLeftover(name);
         }
@@ -151,15 +166,15 @@ record OwnCopies(String name, MirrorContext context, Plans plans) {
     }
 
     /** Saves a copy as a volume snapshot, because it may have writes that the cluster has continued without. */
-    void save(Found copy) throws IOException {
+    void save(CopyPaths paths, String id) throws IOException {
         String volume = DiskReplicas.parse(name)
                 .map(disk -> disk.vm() + "-disk-" + disk.number())
                 .orElse(name);
-        String snapshot = volume + "@diverged-" + copy.record.id().substring(0, 8);
+        String snapshot = volume + "@diverged-" + id.substring(0, 8);
         var lease = context.files().chunks().store().lease();
         try (lease) {
             VolumeSnapshot content = VolumeSnapshot.now(
-                    context.host().seal(copy.paths.layers()), Math.toIntExact(CopyFiles.sizeBytes(copy.paths) >> 20));
+                    context.host().seal(paths.layers()), Math.toIntExact(CopyFiles.sizeBytes(paths) >> 20));
             context.change(
                     "saving a copy of " + DiskReplicas.describe(name),
                     picture -> new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.put(snapshot, content)), true));

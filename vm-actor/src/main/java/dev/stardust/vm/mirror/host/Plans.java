@@ -4,7 +4,10 @@ import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.mirror.core.CopyPlan;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -17,6 +20,11 @@ final class Plans {
     private final String name;
     private final MirrorHost.Planner planner;
     private final Map<String, Long> awaySinceNs = new HashMap<>();
+    /** When each host last lost its copy. */
+    private final Map<String, Long> lostNs = new HashMap<>();
+
+    private final Map<String, Long> lostBeforeNs = new HashMap<>();
+
     private Inputs inputs;
     private CopyPlan plan;
 
@@ -37,12 +45,30 @@ final class Plans {
         awaySinceNs.keySet().retainAll(away);
         Set<String> overdue = away.stream()
                 .filter(host -> nowNs - awaySinceNs.computeIfAbsent(host, first -> nowNs) >= REPLACE_AFTER_NS)
-                .collect(Collectors.toSet());
+                .collect(Collectors.toCollection(HashSet::new));
+        noteLosses(entry, nowNs);
+        lostBeforeNs.values().removeIf(timeNs -> nowNs - timeNs >= REPLACE_AFTER_NS);
+        overdue.addAll(lostBeforeNs.keySet());
         Inputs now = new Inputs(picture, entry, overdue);
         if (!now.equals(inputs)) {
             plan = planner.plan(picture, name, entry, overdue);
             inputs = now;
         }
         return plan;
+    }
+
+    /** A host that loses its copy twice in a short time probably has a bad disk, and would be filled again and again. */
+    private void noteLosses(MirrorEntry entry, long nowNs) {
+        if (inputs == null
+                || !Objects.equals(inputs.entry.primary(), entry.primary())
+                || entry.generation() <= inputs.entry.generation()) {
+            return;
+        }
+        for (MirrorEntry.Copy copy : inputs.entry.copies()) {
+            if (entry.copy(copy.id()).isEmpty() && plan.hosts().contains(copy.host())) {
+                Optional.ofNullable(lostNs.put(copy.host(), nowNs))
+                        .ifPresent(before -> lostBeforeNs.put(copy.host(), before));
+            }
+        }
     }
 }

@@ -4,6 +4,8 @@ import dev.stardust.vm.mirror.MirrorConnection;
 import dev.stardust.vm.mirror.MirrorMessage;
 import dev.stardust.vm.mirror.MirrorSource;
 import java.io.IOException;
+import java.net.ConnectException;
+import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
@@ -22,10 +24,25 @@ interface SourceChannel extends MirrorSource.Link {
             return Optional.empty();
         }
         try {
-            return Optional.of(
-                    new Worker(new MirrorConnection(SocketChannel.open(UnixDomainSocketAddress.of(socket)))));
+            return Optional.of(new Worker(new MirrorConnection(connect(socket))));
         } catch (IOException e) {
             return Optional.empty(); // A killed worker has left the socket behind.
+        }
+    }
+
+    /** A blocking connect would wait for as long as the worker leaves its backlog full. */
+    private static SocketChannel connect(Path socket) throws IOException {
+        SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
+        try {
+            channel.configureBlocking(false);
+            if (!channel.connect(UnixDomainSocketAddress.of(socket))) {
+                throw new ConnectException("the worker accepts no connection");
+            }
+            channel.configureBlocking(true);
+            return channel;
+        } catch (IOException e) {
+            channel.close();
+            throw e;
         }
     }
 

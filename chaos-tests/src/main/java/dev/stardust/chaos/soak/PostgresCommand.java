@@ -1,0 +1,208 @@
+package dev.stardust.chaos.soak;
+
+import static dev.stardust.chaos.ToolException.require;
+
+import dev.stardust.chaos.Need;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.cluster.ThreeNodes;
+import dev.stardust.chaos.bench.disks.DatabaseCluster;
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.util.List;
+import java.util.Locale;
+import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Implements {@code stardust soak postgres}. The guest runs {@code benchmarks/disks/guest/ledger.sh}. */
+@Command(
+        name = "postgres",
+        mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak postgres --runtime vm --kills 4",
+        description =
+                "Kill hosts at random while PostgreSQL writes to a replicated volume, and check that it keeps every"
+                        + " acknowledged row. Needs root.")
+final class PostgresCommand implements Callable<Integer>, Need.Declared {
+    private static final String VM = "db";
+    private static final Pattern COMMITTED = Pattern.compile("committed ([0-9]+)\\s");
+    private static final Pattern RESUMED = Pattern.compile("resumed at ([0-9]+)\\s");
+    private static final int MAX_DELAY_MS = 3_000;
+
+    /** More rows than a log can hold back, so that they were committed after the kill. */
+    private static final int NEW_ROWS = 50;
+
+    private static final String IS_CONSISTENT = "select count(*) = max(id) and sum(uses) = max(id) - 1"
+            + " and bool_and(body = repeat(md5(id::text), 30)) from ledger";
+
+    enum Runtime {
+        CONTAINER,
+        VM
+    }
+
+    private enum Victim {
+        HOST,
+        STANDBY,
+        LEADER
+    }
+
+    @Option(
+            names = "--runtime",
+            paramLabel = "KIND",
+            description =
+                    "Run PostgreSQL in a container, or in a vm on this machine's best hypervisor (default: container).")
+    private Runtime runtime = Runtime.CONTAINER;
+
+    @Option(names = "--kills", paramLabel = "N", description = "Kill N hosts, one after the other (default: 20).")
+    private int kills = 20;
+
+    @Option(
+            names = "--seed",
+            paramLabel = "N",
+            description = "Choose the victims and times with this seed (default: 1).")
+    private long seed = 1;
+
+    private final ReportTable rounds = new ReportTable("kill", "victim", "acknowledged rows", "until new commits, s");
+    private DatabaseCluster cluster;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(runtime == Runtime.VM ? Need.LINUX : Need.CONTAINERS);
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        if (kills < 1) {
+            throw new ToolException(ToolException.USAGE, "--kills must be at least 1");
+        }
+        if (!ProcessUser.isRoot()) {
+            throw new ToolException(ToolException.REFUSED, "soak postgres builds an image: run it with sudo");
+        }
+        String kind = runtime.name().toLowerCase(Locale.ROOT);
+        String command = "./stardust soak postgres --runtime %s --kills %d --seed %d".formatted(kind, kills, seed);
+        Report report = new Report("soak-postgres", "PostgreSQL under kills", command, System.out)
+                .add(MachineDescription.text());
+        try (Teardown teardown = new Teardown()) {
+            cluster = DatabaseCluster.start(teardown);
+            startDatabase(kind);
+            SplittableRandom random = new SplittableRandom(seed);
+            // Every kind of victim takes its turn, so that a few kills cover them all.
+            for (int kill = 1; kill <= kills; kill++) {
+                ThreeNodes.awaitProtected(cluster.nodes(), VM);
+                TimeUnit.MILLISECONDS.sleep(random.nextInt(MAX_DELAY_MS));
+                List<Victim> kinds = List.of(Victim.values());
+                killAndRevive(
+                        kill,
+                        choose(kinds.get(kill <= kinds.size() ? kill - 1 : random.nextInt(kinds.size())), random));
+            }
+            verify();
+            report.add("The guest runs on "
+                    + cluster.get("/vms/" + VM).path("hypervisor").asText()
+                    + ". No acknowledged row is lost, pg_amcheck finds no damage, and the copies are equal.");
+        }
+        report.add(rounds).write(Report.home());
+        return 0;
+    }
+
+    private void startDatabase(String kind) {
+        cluster.run("cluster set lease 7");
+        cluster.run("cluster set rebalance off");
+        if (runtime == Runtime.VM) {
+            cluster.run("image build busybox"); // This also imports a kernel.
+        }
+        cluster.run("run -d --runtime " + kind + " --net none --memory 512MiB --restart always --name " + VM + " -v "
+                + VM + ":/data:replicated:size=4GiB " + DatabaseCluster.IMAGE + " ledger.sh");
+        awaitNewRows(cluster.hostOf(VM), 0);
+        cluster.awaitHealthy(VM);
+    }
+
+    private Member choose(Victim kind, SplittableRandom random) {
+        return switch (kind) {
+            case HOST -> cluster.hostOf(VM);
+            case STANDBY -> othersThan(cluster.hostOf(VM)).get(random.nextInt(2));
+            case LEADER -> leader();
+        };
+    }
+
+    /** Does not wait for the repair, so the next kill may interrupt it. */
+    private void killAndRevive(int kill, Member victim) throws IOException {
+        Member host = cluster.hostOf(VM);
+        String role = (victim.equals(host) ? "host" : "standby") + (victim.equals(leader()) ? " and leader" : "");
+        System.out.println("kill " + kill + ": " + victim.name() + ", the " + role);
+        long beganNs = System.nanoTime();
+        LocalCluster.killHost(victim);
+        long acknowledged = last(COMMITTED, host);
+        require(acknowledged > 0, "the log on " + host.name() + " shows no commit");
+        awaitNewRows(victim.equals(host) ? awaitHeir(victim, acknowledged) : host, acknowledged);
+        String seconds = String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9);
+        rounds.row(Integer.toString(kill), role, Long.toString(acknowledged), seconds);
+        cluster.revive(victim);
+        LocalCluster.await(
+                victim.name() + " has given up the guest",
+                DatabaseCluster.TIMEOUT_MS,
+                () -> Files.notExists(victim.vmFolder(VM)));
+    }
+
+    private Member awaitHeir(Member victim, long acknowledged) {
+        LocalCluster.await(
+                "PostgreSQL runs on another host", DatabaseCluster.TIMEOUT_MS, () -> othersThan(victim).stream()
+                        .anyMatch(other -> last(RESUMED, other) >= 0));
+        Member heir = cluster.hostOf(VM);
+        long kept = last(RESUMED, heir);
+        require(kept >= acknowledged, acknowledged + " rows were acknowledged, but only " + kept + " are left");
+        return heir;
+    }
+
+    private static void awaitNewRows(Member host, long known) {
+        LocalCluster.await(
+                "PostgreSQL commits on " + host.name(),
+                DatabaseCluster.TIMEOUT_MS,
+                () -> last(COMMITTED, host) > known + NEW_ROWS);
+    }
+
+    private void verify() {
+        cluster.awaitHealthy(VM);
+        String client = "exec " + VM + " client.sh ";
+        require(cluster.run(client + "psql -Atc", IS_CONSISTENT).equals("t"), "the table has gaps or wrong rows");
+        cluster.run(client + "pg_amcheck --heapallindexed");
+        cluster.run("cluster check");
+    }
+
+    /** Returns the number in the last matching line of the guest's log on a host, or -1. */
+    private static long last(Pattern line, Member host) {
+        try {
+            return line.matcher(Files.readString(host.serialLog(VM), StandardCharsets.ISO_8859_1))
+                    .results()
+                    .mapToLong(match -> Long.parseLong(match.group(1)))
+                    .reduce(-1, (earlier, later) -> later);
+        } catch (NoSuchFileException e) {
+            return -1;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private Member leader() {
+        return cluster.nodes().member(cluster.get("/cluster").path("leader").asText());
+    }
+
+    private List<Member> othersThan(Member member) {
+        return cluster.nodes().members().stream()
+                .filter(other -> !other.equals(member))
+                .toList();
+    }
+}
