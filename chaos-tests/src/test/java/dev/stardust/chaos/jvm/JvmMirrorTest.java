@@ -3,9 +3,11 @@ package dev.stardust.chaos.jvm;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.ops.cli.CliException;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -18,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 
@@ -286,5 +289,53 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("deployment rm --force app");
         await("no host has a copy", () -> cluster.members().stream()
                 .allMatch(host -> host.data().resolve("mirrors").toFile().list().length == 0));
+    }
+
+    @Test
+    void aVmWhoseCopyIsLostRestartsWithTheDataOfAStandby() throws Exception {
+        runOn("node-2", " --restart always");
+        String lost = mirror().primary();
+
+        cluster.stopNode("node-2");
+        Files.delete(cluster.member("node-2").data().resolve("mirrors/" + lost + ".json"));
+        cluster.startNode("node-2");
+
+        user.await("/vms/db", "restarts", "1");
+        user.await("/vms/db", "ready", "true");
+        shell("db", "echo second >>/data/rows; sync");
+        assertEquals("first second", rows());
+        assertNotEquals(lost, mirror().primary());
+    }
+
+    @Test
+    void aNewVolumeDoesNotInheritTheCopyOfARemovedOne() throws Exception {
+        runOn("node-2", "");
+        user.out("rm --force db");
+        Path record = cluster.member("node-2").data().resolve("mirrors/" + mirror().primary() + ".json");
+        cluster.loseHost("node-2");
+        await(
+                "a standby has the volume",
+                () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
+        user.out("volume rm rows");
+
+        cluster.startNode("node-2");
+        await("node-2 has forgotten its copy", () -> Files.notExists(record));
+        user.out("volume create rows --size 16MiB --host node-2");
+        user.out(RUN + "db" + MOUNT);
+        shell("db", "echo new >>/data/rows; sync");
+
+        assertEquals("new", rows());
+        assertEquals("single", state());
+    }
+
+    @Test
+    void anOlderNodeCannotJoinAClusterThatHasMirrors() throws Exception {
+        runOn("node-2", "");
+        Map<String, String> older = Map.of("host", "older", "name", "older", "raft", "127.0.0.1:1");
+
+        CliException refusal = assertThrows(
+                CliException.class, () -> user.nodes().client(user.at()).post("/cluster/admit", older));
+
+        assertTrue(refusal.getMessage().contains("Upgrade it first"), refusal.getMessage());
     }
 }

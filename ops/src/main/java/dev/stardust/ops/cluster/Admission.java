@@ -10,6 +10,7 @@ import dev.stardust.ops.member.HostNames;
 import dev.stardust.ops.resource.Nodes.Admitted;
 import dev.stardust.ops.resource.Nodes.Newcomer;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import java.util.Locale;
 import java.util.concurrent.CompletionStage;
@@ -28,6 +29,12 @@ public record Admission(
         RaftRegistry registry = this.registry.get();
         if (!catalog.now().hosts().containsKey(host)) {
             requireSameEncryption(registry, encryption.get(), newcomer);
+            if (!catalog.now().all(Kind.MIRRORS).isEmpty()
+                    && (newcomer.level() == null || newcomer.level() < HostEntry.MIRROR_LEVEL)) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot join: this node's version cannot keep the cluster's replicated volumes safe. Upgrade it first");
+            }
         }
         return new HostNames(catalog)
                 .reserve(newcomer.name() == null ? "" : newcomer.name(), host)

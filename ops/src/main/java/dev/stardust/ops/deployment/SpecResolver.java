@@ -132,6 +132,9 @@ public record SpecResolver(
                                             || vm.ruled().pruneReplicas() != null)) {
                                 picture.requireLevel(HostEntry.APPLICATION_LEVEL);
                             }
+                            if (entries.stream().anyMatch(vm -> vm.ruled().minCopies() != null)) {
+                                picture.requireLevel(HostEntry.MIRROR_LEVEL);
+                            }
                             List<DiskResize> resizes =
                                     deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);
                             if (resizes.stream()

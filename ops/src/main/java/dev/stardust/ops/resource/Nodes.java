@@ -3,6 +3,7 @@ package dev.stardust.ops.resource;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.qemu.Accelerator;
 import java.util.List;
@@ -242,9 +243,19 @@ public final class Nodes {
      * The request with which a joining node asks a member to add it to the cluster.
      *
      * @param raft host:port of its Raft server
+     * @param level its feature level; null from versions up to 0.3
      */
     public record Newcomer(
-            String host, String name, String raft, @JsonInclude(JsonInclude.Include.NON_NULL) Boolean encrypted) {
+            String host,
+            String name,
+            String raft,
+            @JsonInclude(JsonInclude.Include.NON_NULL) Boolean encrypted,
+            @JsonInclude(JsonInclude.Include.NON_NULL) Integer level) {
+        /** Describes a host of this version. */
+        public Newcomer(String host, String name, String raft, Boolean encrypted) {
+            this(host, name, raft, encrypted, HostEntry.LEVEL);
+        }
+
         /** Describes a host that does not encrypt its data. */
         public Newcomer(String host, String name, String raft) {
             this(host, name, raft, null);

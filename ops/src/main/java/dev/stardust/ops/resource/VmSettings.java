@@ -48,7 +48,8 @@ public record VmSettings(
         Schedule snapshots,
         Map<String, String> dependsOn,
         Boolean job,
-        Boolean freshDisk) {
+        Boolean freshDisk,
+        Integer minCopies) {
     /** A command that tests the guest's workload. */
     public record HealthCheck(
             List<String> command, int intervalS, int timeoutS, int retries, Integer startPeriodS, Boolean restart) {}

@@ -77,7 +77,8 @@ final class VmSettingsView {
                 schedule(vm.snapshots()),
                 unless(Map.of(), dependsOn),
                 unless(false, rules.has(Startup.Role.JOB)),
-                rules.freshDisk());
+                rules.freshDisk(),
+                rules.minCopies());
     }
 
     /** Returns null for a default, which the API omits. */

@@ -146,6 +146,7 @@ class CopiedSettingsTest {
                     .startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
                     .freshDisk(true)
                     .pruneReplicas(true)
+                    .minCopies(1)
                     .build())
             .build();
 
@@ -207,6 +208,7 @@ class CopiedSettingsTest {
             entry("rules.prefer", "placement is for each cluster to decide"),
             entry("rules.priority", "placement is for each cluster to decide"),
             entry("rules.stays", "placement is for each cluster to decide"),
+            entry("rules.minCopies", "a stranger's VM must not weaken the replication"),
             entry("rules.restart", "a stranger's VM must not restart itself"),
             entry("rules.tries", "a stranger's VM must not restart itself"),
             entry("rules.from", "a stranger's VM must not restart itself"),

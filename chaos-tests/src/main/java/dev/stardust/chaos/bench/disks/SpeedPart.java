@@ -6,7 +6,9 @@ import dev.stardust.chaos.bench.Timings;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -68,24 +70,32 @@ final class SpeedPart {
     private static void measureSpace(DatabaseCluster cluster, int mib, Report report) {
         List<Member> nodes = cluster.nodes().members();
         cluster.runContainer("space", REPLICATED, "sleep infinity");
-        List<Long> before = nodes.stream().map(SpeedPart::usedMib).toList();
+        List<Long> before = nodes.stream().map(node -> usedMib(node.data())).toList();
         for (int write = 0; write <= OVERWRITES; write++) {
             cluster.loadOf("space").write(mib);
         }
-        ReportTable table = new ReportTable("host", "growth after " + OVERWRITES + " overwrites, MiB", "ratio");
+        ReportTable table = new ReportTable(
+                "after " + OVERWRITES + " overwrites",
+                "the copy, MiB",
+                "ratio to the file",
+                "growth of the data directory, MiB");
         for (int i = 0; i < nodes.size(); i++) {
-            long grown = usedMib(nodes.get(i)) - before.get(i);
-            table.row(nodes.get(i).name(), Long.toString(grown), Timings.ratio((double) grown, mib));
+            Path data = nodes.get(i).data();
+            long copy = usedMib(DataLayout.volumes(data));
+            table.row(
+                    nodes.get(i).name(),
+                    Long.toString(copy),
+                    Timings.ratio((double) copy, mib),
+                    Long.toString(usedMib(data) - before.get(i)));
         }
         report.add(table);
         cluster.remove("space");
     }
 
-    /** Counts the whole data directory. Files that vanish meanwhile make du fail, but it still prints the sum. */
-    private static long usedMib(Member node) {
+    /** Files that vanish meanwhile make du fail, but it still prints the sum. */
+    private static long usedMib(Path directory) {
         String script = "du -sxm \"$0\" 2>/dev/null | cut -f1";
-        return Long.parseLong(
-                External.run(600, List.of("sh", "-c", script, node.data().toString()))
-                        .strip());
+        return Long.parseLong(External.run(600, List.of("sh", "-c", script, directory.toString()))
+                .strip());
     }
 }

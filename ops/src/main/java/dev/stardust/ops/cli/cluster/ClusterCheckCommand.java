@@ -66,7 +66,7 @@ final class ClusterCheckCommand implements Callable<Integer> {
         if (!mismatches.isEmpty()) {
             out.println(
                     "Most copies do not agree with the one in use, so all are kept. Verify the data in the guest. Then keep"
-                            + " it, or return to a snapshot: see 'When copies differ' in docs/guides/volumes.md.");
+                            + " it, or return to a snapshot: see 'When copies differ' in docs/guides/replication.md.");
         }
         if (!check.lost().isEmpty()) {
             check.hosts().stream()
