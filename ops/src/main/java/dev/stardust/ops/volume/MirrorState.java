@@ -9,9 +9,9 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Derives the state of a mirror's copies from the cluster state. Internal: not part of the supported API. */
-public record MirrorState(Picture picture, String name, MirrorEntry entry) {
-    public CopyState state() {
+/** Derives the state of a mirror's copies from the cluster state.  */
+record MirrorState(Picture picture, String name, MirrorEntry entry) {
+    CopyState state() {
         if (!entry.isCurrent(Mirrors.era(picture))) {
             return entry.foundNoCopy(Mirrors.era(picture), picture.living())
                     ? new CopyState("unavailable", "no living host has a copy since the recovery of the cluster")

@@ -93,7 +93,7 @@ final class HostMirror {
             locked(() -> reconcile(false));
             problem = null;
         } catch (IOException | RuntimeException e) {
-            if (!Causes.text(e).equals(problem) && !lane.isShutdown()) {
+            if (problem == null && !lane.isShutdown()) {
                 LOG.warn("cannot replicate {}, will retry: {}", DiskReplicas.describe(name), Causes.text(e));
             }
             problem = Causes.text(e);

@@ -22,9 +22,11 @@ import dev.stardust.vm.mirror.core.ScrubResult;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -51,8 +53,8 @@ final class PrimarySession implements MirrorPrimary.Effects {
     private final Lane threads = Background.shared().lane("mirror", Lane.UNLIMITED);
     private final Map<Integer, StandbyLink> links = new HashMap<>();
 
-    /** Why each standby's last connection has ended, by host. */
-    private final Map<String, String> problems = new HashMap<>();
+    /** The hosts whose loss has been logged, and which have not welcomed the primary since. */
+    private final Set<String> lost = new HashSet<>();
 
     private volatile MirrorEntry entry;
     private MirrorPrimary core;
@@ -180,7 +182,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
         threads.offer(() -> {
             try {
                 HostEntry host = context.catalog().now().require(Kind.HOSTS, "node", standby.host());
-                connection.run(context.peers(), host.address(), message -> fromStandby(link, message));
+                connection.run(context.peers(), host.address(), message -> fromStandby(link, standby.host(), message));
             } catch (IOException | RuntimeException e) {
                 ended(
                         link,
@@ -190,7 +192,10 @@ final class PrimarySession implements MirrorPrimary.Effects {
         });
     }
 
-    private synchronized void fromStandby(int link, MirrorMessage message) {
+    private synchronized void fromStandby(int link, String host, MirrorMessage message) {
+        if (message instanceof MirrorMessage.Welcome) {
+            lost.remove(host);
+        }
         if (!closed) {
             core.fromStandby(link, message);
         }
@@ -198,7 +203,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
 
     private synchronized void ended(int link, String host, String why) {
         if (!closed) {
-            if (!why.equals(problems.put(host, why))) {
+            if (lost.add(host)) {
                 LOG.info("lost the standby of {} on {}: {}", DiskReplicas.describe(name), hostName(host), why);
             }
             core.disconnected(link);
