@@ -1,5 +1,6 @@
 package dev.stardust.vm.disk;
 
+import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.ChunksAwaitedException;
 import dev.stardust.chunk.volume.MachineDisk;
@@ -165,8 +166,7 @@ final class MirroredDisk implements Replication {
     /** Throws unless the disk has the guest's data. */
     MirrorSource requireOpen() throws IOException {
         MirrorSource open = source;
-        if (open == null) {
-            throw Replication.waits();
+        if (open == null) { throw new BackendAbsentException(USUAL_NS);
         }
         return open;
     }

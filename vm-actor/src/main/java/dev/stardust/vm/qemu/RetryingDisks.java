@@ -1,5 +1,7 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
@@ -22,6 +24,7 @@ public final class RetryingDisks {
     private final SpaceWatch watch;
     private final long retryNs;
     private boolean retrying = true;
+private volatile boolean starting;
 
     public RetryingDisks(SpaceWatch watch) {
         this(watch, RetryPolicy.STEADY.delay().toNanos());
@@ -42,7 +45,13 @@ public final class RetryingDisks {
         notifyAll();
     }
 
-    /** Enables retries again. */
+    /**
+ * Says whether QEMU is starting. It then reads each disk's first sector to guess a geometry, which an incoming guest
+ * has long known. A disk that moves only with the guest reads as zeros meanwhile, or QEMU would never start.
+ */
+void setStarting(boolean now) { starting = now; }
+
+/** Enables retries again. */
     synchronized void enableRetries() {
         retrying = true;
     }
@@ -114,7 +123,7 @@ public final class RetryingDisks {
             try {
                 disk.read(offset, address, length);
             } catch (BackendWaitException e) {
-                retry(() -> disk.read(offset, address, length), e);
+                if (starting && e instanceof BackendAbsentException) { NativeBuffer.zero(address, length); } else { retry(() -> disk.read(offset, address, length), e); }
             }
         }
 

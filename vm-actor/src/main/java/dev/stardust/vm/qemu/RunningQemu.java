@@ -89,7 +89,8 @@ final class RunningQemu {
             Files.createFile(keepRegions);
             resources.add(() -> Files.deleteIfExists(keepRegions));
         }
-        try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
+        retryingDisks.setStarting(true);
+try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
                 Listener forMonitor = new Listener(spec.socket(QemuCommand.MONITOR_SOCKET))) {
             QemuProcess begun = QemuProcess.start(
                     machine.name(),
@@ -107,6 +108,7 @@ final class RunningQemu {
                 forMonitor.abort();
             });
             connect(forSerial, forMonitor);
+retryingDisks.setStarting(false);
             begun.onExit(status -> {
                 if (status == 0) {
                     monitor.awaitEnd(QUIT_MS); // The exit reason is in QEMU's last event, which another thread reads.
