@@ -49,7 +49,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
     private static final String IS_CONSISTENT = "select count(*) = max(id) and sum(uses) = max(id) - 1"
             + " and bool_and(body = repeat(md5(id::text), 30)) from ledger";
 
-    enum Runtime {
+    enum GuestKind {
         CONTAINER,
         VM
     }
@@ -65,7 +65,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
             paramLabel = "KIND",
             description =
                     "Run PostgreSQL in a container, or in a vm on this machine's best hypervisor (default: container).")
-    private Runtime runtime = Runtime.CONTAINER;
+    private GuestKind runtime = GuestKind.CONTAINER;
 
     @Option(names = "--kills", paramLabel = "N", description = "Kill N hosts, one after the other (default: 20).")
     private int kills = 20;
@@ -81,7 +81,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
 
     @Override
     public Stream<Need> needs() {
-        return Stream.of(runtime == Runtime.VM ? Need.LINUX : Need.CONTAINERS);
+        return Stream.of(runtime == GuestKind.VM ? Need.LINUX : Need.CONTAINERS);
     }
 
     @Override
@@ -121,7 +121,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
     private void startDatabase(String kind) {
         cluster.run("cluster set lease 7");
         cluster.run("cluster set rebalance off");
-        if (runtime == Runtime.VM) {
+        if (runtime == GuestKind.VM) {
             cluster.run("image build busybox"); // This also imports a kernel.
         }
         cluster.run("run -d --runtime " + kind + " --net none --memory 512MiB --restart always --name " + VM + " -v "

@@ -279,9 +279,9 @@ record StateEntries(Map<String, String> values, long revision) {
                         Kind.VOLUMES.key(name),
                         Kind.VOLUMES.write(volume.withId(null).withCopyOn(hostOfUsedCopy(picture, name)))));
         // The copies of each mirror must report before any is promoted, because the entries may be out of date.
-        next.put(
-                Kind.SETTINGS.key(Mirrors.ERA),
-                Kind.SETTINGS.write(Long.toString(Mirrors.nextEra(picture, Instant.now()))));
+        String eraKey = Kind.SETTINGS.key(Mirrors.ERA);
+        long era = next.containsKey(eraKey) ? Mirrors.era(picture) : 0;
+        next.put(eraKey, Kind.SETTINGS.write(Long.toString(Mirrors.nextEra(era, Instant.now()))));
         Stream.concat(hosts.stream(), picture.hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         List<List<Op>> parts = parts(next);

@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -107,7 +108,7 @@ class StateEntriesTest {
         for (List<Op> part : backup.withVmsOf(later).withUpkeepOf(later).forNewRegistry(Set.of(), true)) {
             state = after(state, part);
         }
-        assertEquals(kept, StateEntries.of(state).values());
+        assertEquals(kept, withoutNewEra(state));
     }
 
     @Test
@@ -180,7 +181,13 @@ class StateEntriesTest {
                         "new",
                         "settings/collect",
                         "old"),
-                StateEntries.of(state).values());
+                withoutNewEra(state));
+    }
+
+    private static Map<String, String> withoutNewEra(RegistryState state) {
+        Map<String, String> values = new TreeMap<>(StateEntries.of(state).values());
+        assertNotNull(values.remove("settings/mirror-era"));
+        return values;
     }
 
     private static String host(String name) {

@@ -56,7 +56,11 @@ public final class StandbyPlan {
         return picture.find(Kind.VOLUMES, mirror).map(VolumeEntry::sizeMib).orElse(0);
     }
 
-    /** @param overdue the hosts that have been away for too long to be waited for, or keep losing their copies */
+    /**
+     * Returns where the copies of a mirror should be.
+     *
+     * @param overdue the hosts that have been away for too long to be waited for, or keep losing their copies
+     */
     public static CopyPlan of(Picture picture, String name, MirrorEntry entry, Set<String> overdue) {
         return new StandbyPlan(picture, name, entry).plan(overdue);
     }

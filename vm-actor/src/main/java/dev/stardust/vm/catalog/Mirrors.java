@@ -41,8 +41,8 @@ public final class Mirrors {
     }
 
     /** Returns the era of a recovered cluster state. The time keeps two restores of one backup apart. */
-    public static long nextEra(Picture rewound, Instant now) {
-        return Math.max(era(rewound) + 1, Duration.between(ERA_EPOCH, now).dividedBy(ERA_STEP));
+    public static long nextEra(long rewound, Instant now) {
+        return Math.max(rewound + 1, Duration.between(ERA_EPOCH, now).dividedBy(ERA_STEP));
     }
 
     /** Returns the names that the mirrors of a VM's replicated disks and of its volumes would have. */

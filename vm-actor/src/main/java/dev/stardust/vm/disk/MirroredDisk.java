@@ -1,6 +1,5 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.ChunksAwaitedException;
 import dev.stardust.chunk.volume.MachineDisk;
@@ -8,6 +7,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.LocalListener;
+import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.DiskCopy;
 import dev.stardust.vm.mirror.MirrorConnection;
@@ -166,7 +166,8 @@ final class MirroredDisk implements Replication {
     /** Throws unless the disk has the guest's data. */
     MirrorSource requireOpen() throws IOException {
         MirrorSource open = source;
-        if (open == null) { throw new BackendAbsentException(USUAL_NS);
+        if (open == null) {
+            throw new BackendAbsentException(USUAL_NS);
         }
         return open;
     }

@@ -1,8 +1,8 @@
 package dev.stardust.vm.qemu;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
@@ -24,7 +24,7 @@ public final class RetryingDisks {
     private final SpaceWatch watch;
     private final long retryNs;
     private boolean retrying = true;
-private volatile boolean starting;
+    private volatile boolean starting;
 
     public RetryingDisks(SpaceWatch watch) {
         this(watch, RetryPolicy.STEADY.delay().toNanos());
@@ -46,12 +46,14 @@ private volatile boolean starting;
     }
 
     /**
- * Says whether QEMU is starting. It then reads each disk's first sector to guess a geometry, which an incoming guest
- * has long known. A disk that moves only with the guest reads as zeros meanwhile, or QEMU would never start.
- */
-void setStarting(boolean now) { starting = now; }
+     * Says whether QEMU is starting. It then reads each disk's first sector to guess a geometry, which an incoming guest
+     * has long known. A disk that moves only with the guest reads as zeros meanwhile, or QEMU would never start.
+     */
+    void setStarting(boolean now) {
+        starting = now;
+    }
 
-/** Enables retries again. */
+    /** Enables retries again. */
     synchronized void enableRetries() {
         retrying = true;
     }
@@ -123,7 +125,11 @@ void setStarting(boolean now) { starting = now; }
             try {
                 disk.read(offset, address, length);
             } catch (BackendWaitException e) {
-                if (starting && e instanceof BackendAbsentException) { NativeBuffer.zero(address, length); } else { retry(() -> disk.read(offset, address, length), e); }
+                if (starting && e instanceof BackendAbsentException) {
+                    NativeBuffer.zero(address, length);
+                } else {
+                    retry(() -> disk.read(offset, address, length), e);
+                }
             }
         }
 

@@ -90,7 +90,7 @@ final class RunningQemu {
             resources.add(() -> Files.deleteIfExists(keepRegions));
         }
         retryingDisks.setStarting(true);
-try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
+        try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
                 Listener forMonitor = new Listener(spec.socket(QemuCommand.MONITOR_SOCKET))) {
             QemuProcess begun = QemuProcess.start(
                     machine.name(),
@@ -108,7 +108,7 @@ try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
                 forMonitor.abort();
             });
             connect(forSerial, forMonitor);
-retryingDisks.setStarting(false);
+            retryingDisks.setStarting(false);
             begun.onExit(status -> {
                 if (status == 0) {
                     monitor.awaitEnd(QUIT_MS); // The exit reason is in QEMU's last event, which another thread reads.

@@ -160,7 +160,9 @@ final class Followers {
             return false;
         }
         boolean hasCapacity = follower.backlogBytes() < layout.windowBytes() / 2;
-        for (Optional<MirrorMessage> request; (request = follower.comparison.nextRequest(hasCapacity)).isPresent(); ) {
+        for (Optional<MirrorMessage> request = follower.comparison.nextRequest(hasCapacity);
+                request.isPresent();
+                request = follower.comparison.nextRequest(hasCapacity)) {
             effects.toSource(request.get());
         }
         boolean finished = !follower.isLive() && follower.comparison.isDone();

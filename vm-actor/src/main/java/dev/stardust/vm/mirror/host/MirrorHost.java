@@ -12,7 +12,11 @@ public interface MirrorHost {
     /** Chooses the hosts of a mirror's copies. */
     @FunctionalInterface
     interface Planner {
-        /** @param overdue the hosts that have been away for too long to be waited for, or keep losing their copies */
+        /**
+         * Returns where the copies should be.
+         *
+         * @param overdue the hosts that have been away for too long to be waited for, or keep losing their copies
+         */
         CopyPlan plan(Picture picture, String name, MirrorEntry entry, Set<String> overdue);
     }
 

@@ -1,6 +1,5 @@
 package dev.stardust.vm.mirror.host;
 
-import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.DiskReplicas;
@@ -11,6 +10,7 @@ import dev.stardust.vm.catalog.MirrorEntry.Copy;
 import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.MirrorMessage.Hello;
 import dev.stardust.vm.mirror.core.CopyDuty;
 import dev.stardust.vm.mirror.core.CopyPlan;
@@ -209,7 +209,9 @@ final class MirrorRole {
         Found own = listed.isEmpty() ? null : copies.find(listed.get().id()).orElse(null);
         String owner = Mirrors.owner(picture, name).orElse(null);
         boolean owns = context.self().equals(owner);
-if (owns && (listed.isEmpty() || (own != null && !own.atHome()))) { failWriter(); }
+        if (owns && (listed.isEmpty() || (own != null && !own.atHome()))) {
+            failWriter();
+        }
         if (own == null || owner == null || !entry.shouldLead(context.self(), owner, picture.living())) {
             closePrimary();
             if (own != null && own.atHome() && (demanded || holds.get() == 0) && mayVacate(picture)) {
@@ -231,15 +233,21 @@ if (owns && (listed.isEmpty() || (own != null && !own.atHome()))) { failWriter()
     }
 
     /** A guest whose files are no longer a copy could never flush again. */
-private void failWriter() throws IOException {
-  CopyPaths home = copies.home();
-  if (holds.get() == 0 && use() == Use.ACTIVE && !home.isIncoming()
-      && Files.exists(home.socket(context.files().vmDirectory(writer)))) {
-    context.host().failVm(writer, "this host's copy of " + DiskReplicas.describe(name) + " is damaged or outdated. The next start uses the data of a standby");
-  }
-}
+    private void failWriter() throws IOException {
+        CopyPaths home = copies.home();
+        if (holds.get() == 0
+                && use() == Use.ACTIVE
+                && !home.isIncoming()
+                && Files.exists(home.socket(context.files().vmDirectory(writer)))) {
+            context.host()
+                    .failVm(
+                            writer,
+                            "this host's copy of " + DiskReplicas.describe(name)
+                                    + " is damaged or outdated. The next start uses the data of a standby");
+        }
+    }
 
-private void adoptUnused() throws IOException {
+    private void adoptUnused() throws IOException {
         if (context.change("taking over volume " + name, now -> Mirrors.adoptUnused(now, name, context.self()))) {
             String host = context.catalog().now().hostName(context.self());
             context.host().report(name, "has moved to its standby host " + host + ", because its own host is down");
