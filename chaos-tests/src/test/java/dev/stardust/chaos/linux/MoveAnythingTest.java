@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import java.util.stream.Collectors;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -109,9 +110,10 @@ class MoveAnythingTest {
 
             cli().runLong("drain", "node-2", "--watch").ok();
             Member source = user.nodes().member("node-2");
-            LocalCluster.await("node-2 has deleted its copies", Operator.LIMIT_MS, () -> Stream.of("vms", "volumes")
-                    .allMatch(directory ->
-                            source.data().resolve(directory).toFile().list().length == 0));
+            // No third host can take over the standby copy of the replicated volume.
+LocalCluster.await("node-2 has only a standby copy", Operator.LIMIT_MS, () -> Stream.of("vms", "volumes")
+.flatMap(directory -> Stream.of(source.data().resolve(directory).toFile().list()))
+.collect(Collectors.joining(" ")).matches("\\.standby-\\w+"));
             Cli.of(user.nodes(), source).runLong("node", "leave").ok();
 
             assertAt("stopped", "node-1", "stopped");
