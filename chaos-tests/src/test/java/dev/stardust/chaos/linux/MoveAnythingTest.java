@@ -1,6 +1,5 @@
 package dev.stardust.chaos.linux;
 
-import java.util.stream.Collectors;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -14,6 +13,7 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -111,9 +111,11 @@ class MoveAnythingTest {
             cli().runLong("drain", "node-2", "--watch").ok();
             Member source = user.nodes().member("node-2");
             // No third host can take over the standby copy of the replicated volume.
-LocalCluster.await("node-2 has only a standby copy", Operator.LIMIT_MS, () -> Stream.of("vms", "volumes")
-.flatMap(directory -> Stream.of(source.data().resolve(directory).toFile().list()))
-.collect(Collectors.joining(" ")).matches("\\.standby-\\w+"));
+            LocalCluster.await("node-2 has only a standby copy", Operator.LIMIT_MS, () -> Stream.of("vms", "volumes")
+                    .flatMap(directory ->
+                            Stream.of(source.data().resolve(directory).toFile().list()))
+                    .collect(Collectors.joining(" "))
+                    .matches("\\.standby-\\w+"));
             Cli.of(user.nodes(), source).runLong("node", "leave").ok();
 
             assertAt("stopped", "node-1", "stopped");

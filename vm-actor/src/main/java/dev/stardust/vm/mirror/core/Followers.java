@@ -1,5 +1,6 @@
 package dev.stardust.vm.mirror.core;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.MirrorEntry.Copy;
 import dev.stardust.vm.catalog.MirrorEntry.State;
 import dev.stardust.vm.mirror.MirrorMessage;
@@ -15,6 +16,7 @@ import dev.stardust.vm.mirror.MirrorMessage.Synced;
 import dev.stardust.vm.mirror.MirrorMessage.Welcome;
 import dev.stardust.vm.mirror.RegionLayout;
 import dev.stardust.vm.mirror.core.Follower.Phase;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -22,8 +24,7 @@ import java.util.function.Predicate;
 
 /** A primary's connections to its standbys. It takes each standby from the greeting to being live. */
 final class Followers {
-    private static final long FIRST_RETRY_MS = 20;
-    private static final long LONGEST_RETRY_MS = 1_000;
+    private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(20).doublingTo(Duration.ofSeconds(1));
 
     private final List<Follower> all = new ArrayList<>();
     private final MirrorPrimary.Effects effects;
@@ -87,7 +88,8 @@ final class Followers {
         if (follower.phase != Phase.OFFLINE) {
             effects.disconnect(follower.link);
             follower.failures = follower.hasCaughtUp() ? 0 : Math.min(follower.failures + 1, Integer.SIZE);
-            follower.reconnectMs = effects.nowMs() + Math.min(FIRST_RETRY_MS << follower.failures, LONGEST_RETRY_MS);
+            follower.reconnectMs =
+                    effects.nowMs() + RECONNECT.delay(follower.failures + 1L).toMillis();
             follower.reset(effects.nowMs());
         }
     }
