@@ -21,8 +21,11 @@ final class UpgradeWriter {
 
     UpgradeWriter(UpgradeCluster cluster, Member asked) {
         this.cluster = cluster;
-        String run = "run -d --net none --memory 128MiB --restart always --name " + VM + " --host " + asked.name()
-                + " -v ledger:/data:replicated:size=64MiB busybox sh -c";
+        // The volume places the VM, which would not fail over with a host of its own.
+        cluster.run(
+                asked, ("volume create ledger --durability replicated --size 64MiB --host " + asked.name()).split(" "));
+        String run =
+                "run -d --net none --memory 128MiB --restart always --name " + VM + " -v ledger:/data busybox sh -c";
         cluster.run(asked, (run.replace(' ', '\n') + "\n" + COUNT).split("\n", -1));
         requireProgress(asked);
     }
