@@ -1,6 +1,8 @@
 package dev.stardust.vm.mirror.host;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -10,7 +12,7 @@ import java.util.function.LongSupplier;
  */
 final class SessionBackoff {
     private static final int FREE_FAILURES = 3;
-    private static final int MAX_DOUBLINGS = 5;
+    private static final RetryPolicy PAUSES = RetryPolicy.STEADY.doublingTo(Duration.ofSeconds(32));
 
     /** A session that has lasted this long has not failed. */
     private static final long STABLE_NS = TimeUnit.MINUTES.toNanos(1);
@@ -27,8 +29,7 @@ final class SessionBackoff {
     void start() throws IOException {
         long nowNs = clockNs.getAsLong();
         if (failures > FREE_FAILURES
-                && nowNs - startedNs
-                        < TimeUnit.SECONDS.toNanos(1L << Math.min(MAX_DOUBLINGS, failures - FREE_FAILURES - 1))) {
+                && nowNs - startedNs < PAUSES.delay(failures - FREE_FAILURES).toNanos()) {
             throw new IOException("its copy on this host cannot be read, or its worker keeps closing the connection");
         }
         startedNs = nowNs;
