@@ -70,8 +70,18 @@ public record DatabaseCluster(LocalCluster nodes, Path diskload) {
 
     /** Runs a container whose volume has the same name, and is mounted at {@code /data}. */
     void runContainer(String name, String durability, String command) {
-        run("run -d --runtime container --net none --stop-timeout 1 --memory 512MiB --restart always --host "
-                + nodes.members().get(0).name() + " --name " + name + " -v " + name + ":/data:size=8GiB"
+        runContainer(
+                name, durability, command, " --host " + nodes.members().get(0).name());
+    }
+
+    /** Like {@link #runContainer}, on any host. A container that is bound to its host would not fail over. */
+    void runMovableContainer(String name) {
+        runContainer(name, "replicated", "sleep infinity", "");
+    }
+
+    private void runContainer(String name, String durability, String command, String placement) {
+        run("run -d --runtime container --net none --stop-timeout 1 --memory 512MiB --restart always"
+                + placement + " --name " + name + " -v " + name + ":/data:size=8GiB"
                 + (durability.equals("replicated") ? ":replicated " : " ") + IMAGE + " " + command);
         if (durability.equals("replicated")) {
             awaitHealthy(name);

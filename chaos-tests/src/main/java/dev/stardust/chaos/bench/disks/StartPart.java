@@ -21,7 +21,7 @@ final class StartPart {
         report.add("## Start and failover, until the first flush returns");
         Measurements figures = new Measurements();
         for (int mib : SIZES_MIB) {
-            cluster.runContainer(VM, "replicated", "sleep infinity");
+            cluster.runMovableContainer(VM);
             cluster.loadOf(VM).write(mib);
             for (int round = 0; round <= size.rounds(); round++) {
                 cluster.run("stop " + VM);
