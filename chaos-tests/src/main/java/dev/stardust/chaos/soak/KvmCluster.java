@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.disks.DatabaseImage;
 import dev.stardust.chaos.lab.LabHost;
 import dev.stardust.chaos.lab.LabQemu;
 import dev.stardust.chaos.linux.DaxImage;
@@ -59,7 +60,9 @@ final class KvmCluster implements AutoCloseable {
         /** Like {@link #AVX}, with a VMM that does not restore the vector registers. */
         FAULTY_VMM(LIMIT.multipliedBy(2), LabQemu.DEBIAN_13),
         /** Two nodes. With three, their requests to each other time out. */
-        PAIR_WITH_TLS(LIMIT.multipliedBy(3), LabQemu.INSTALLED);
+        PAIR_WITH_TLS(LIMIT.multipliedBy(3), LabQemu.INSTALLED),
+        /** Like {@link #PAIR_WITH_TLS}, with an image of PostgreSQL. */
+        DATABASE(LIMIT.multipliedBy(3), LabQemu.INSTALLED);
 
         private final Duration limit;
         private final LabQemu qemu;
@@ -67,6 +70,10 @@ final class KvmCluster implements AutoCloseable {
         Layout(Duration limit, LabQemu qemu) {
             this.qemu = qemu;
             this.limit = limit;
+        }
+
+        private boolean isPair() {
+            return this == PAIR_WITH_TLS || this == DATABASE;
         }
     }
 
@@ -99,7 +106,7 @@ final class KvmCluster implements AutoCloseable {
                 data,
                 nodes.stream().map(Member::portBase).toList());
         workingDirectory = lab.shared();
-        if (layout != Layout.PAIR_WITH_TLS) {
+        if (!layout.isPair()) {
             startNode(nodes.get(0), "member");
         } else {
             for (Member node : nodes) {
@@ -123,9 +130,23 @@ final class KvmCluster implements AutoCloseable {
 
     /** Stops a node cleanly and starts it again. Its workers keep running. */
     void restartNode(String name) throws IOException, InterruptedException {
-        lab.shell("kill $(grep -sl %s /proc/[0-9]*/cmdline | xargs grep -sl /lab/%s | cut -d / -f 3)"
-                .formatted(LocalNode.NODE_MAIN, name));
+        signalNode(name, "TERM");
+        startAgain(name);
+    }
+
+    /** Kills a node. Its workers keep running. */
+    void killNode(String name) throws IOException, InterruptedException {
+        signalNode(name, "KILL");
+    }
+
+    private void signalNode(String name, String signal) throws IOException, InterruptedException {
+        lab.shell("kill -%s $(grep -sl %s /proc/[0-9]*/cmdline | xargs grep -sl /lab/%s | cut -d / -f 3)"
+                .formatted(signal, LocalNode.NODE_MAIN, name));
         await(name + " has exited", () -> log(name).contains(EXITED));
+    }
+
+    /** Starts a node that has exited, and waits until all hosts are alive. */
+    void startAgain(String name) throws IOException, InterruptedException {
         startNode(
                 nodes.stream()
                         .filter(node -> node.name().equals(name))
@@ -189,11 +210,11 @@ final class KvmCluster implements AutoCloseable {
             LocalCluster local = teardown.add(new LocalCluster(data, List.of("--hypervisor", "qemu")));
             int ports = LocalCluster.freePortBase(2);
             local.add(1, ports);
-            if (layout == Layout.PAIR_WITH_TLS) {
+            if (layout.isPair()) {
                 local.add(2, ports);
             }
             local.form(FORM_MS);
-            if (layout != Layout.PAIR_WITH_TLS) {
+            if (!layout.isPair()) {
                 local.add(2, ports);
             }
             nodes = local.members();
@@ -204,9 +225,14 @@ final class KvmCluster implements AutoCloseable {
                 cli(
                         "image import --name " + DensityWalk.NAME,
                         DaxImage.write(directory, 2).toString());
-            } else if (layout == Layout.PAIR_WITH_TLS) {
+            } else if (layout.isPair()) {
                 cli("cluster secure");
                 cli("cluster set rebalance off"); // Its migrations would collide with those of a step.
+            }
+            if (layout == Layout.DATABASE) {
+                cli(
+                        "image import --name " + DatabaseImage.NAME,
+                        DatabaseImage.prepare().archive(directory).toString());
             }
         }
     }

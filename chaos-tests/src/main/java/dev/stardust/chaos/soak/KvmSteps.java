@@ -39,6 +39,7 @@ final class KvmSteps {
             new Step("hotplug", KvmSteps::hotplug),
             new Step("density", KvmSteps::density),
             new Step("network", NetworkWalk::run, Layout.PAIR_WITH_TLS),
+            new Step("postgres", PostgresStep::run, Layout.DATABASE),
             new Step("avx", SelfTestSteps::avx, Layout.AVX),
             new Step("fallback", SelfTestSteps::fallback, Layout.FAULTY_VMM));
 

@@ -1,6 +1,7 @@
 package dev.stardust.chaos.soak;
 
 import static dev.stardust.chaos.ToolException.require;
+import static dev.stardust.chaos.soak.LedgerGuest.VM;
 
 import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
@@ -23,7 +24,6 @@ import java.util.Locale;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -38,16 +38,7 @@ import picocli.CommandLine.Option;
                 "Kill hosts at random while PostgreSQL writes to a replicated volume, and check that it keeps every"
                         + " acknowledged row. Needs root.")
 final class PostgresCommand implements Callable<Integer>, Need.Declared {
-    private static final String VM = "db";
-    private static final Pattern COMMITTED = Pattern.compile("committed ([0-9]+)\\s");
-    private static final Pattern RESUMED = Pattern.compile("resumed at ([0-9]+)\\s");
     private static final int MAX_DELAY_MS = 3_000;
-
-    /** More rows than a log can hold back, so that they were committed after the kill. */
-    private static final int NEW_ROWS = 50;
-
-    private static final String IS_CONSISTENT = "select count(*) = max(id) and sum(uses) = max(id) - 1"
-            + " and bool_and(body = repeat(md5(id::text), 30)) from ledger";
 
     enum GuestKind {
         CONTAINER,
@@ -109,7 +100,8 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
                         kill,
                         choose(kinds.get(kill <= kinds.size() ? kill - 1 : random.nextInt(kinds.size())), random));
             }
-            verify();
+            cluster.awaitHealthy(VM);
+            LedgerGuest.verify(cluster::run);
             report.add("The guest runs on "
                     + cluster.get("/vms/" + VM).path("hypervisor").asText()
                     + ". No acknowledged row is lost, pg_amcheck finds no damage, and the copies are equal.");
@@ -124,8 +116,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         if (runtime == GuestKind.VM) {
             cluster.run("image build busybox"); // This also imports a kernel.
         }
-        cluster.run("run -d --runtime " + kind + " --net none --memory 512MiB --restart always --name " + VM + " -v "
-                + VM + ":/data:replicated:size=4GiB " + DatabaseCluster.IMAGE + " ledger.sh");
+        cluster.run("run --runtime " + kind + " " + LedgerGuest.RUN);
         awaitNewRows(cluster.hostOf(VM), 0);
         cluster.awaitHealthy(VM);
     }
@@ -145,7 +136,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         System.out.println("kill " + kill + ": " + victim.name() + ", the " + role);
         long beganNs = System.nanoTime();
         LocalCluster.killHost(victim);
-        long acknowledged = last(COMMITTED, host);
+        long acknowledged = LedgerGuest.committed(log(host));
         require(acknowledged > 0, "the log on " + host.name() + " shows no commit");
         awaitNewRows(victim.equals(host) ? awaitHeir(victim, acknowledged) : host, acknowledged);
         String seconds = String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9);
@@ -160,10 +151,9 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
     private Member awaitHeir(Member victim, long acknowledged) {
         LocalCluster.await(
                 "PostgreSQL runs on another host", DatabaseCluster.TIMEOUT_MS, () -> othersThan(victim).stream()
-                        .anyMatch(other -> last(RESUMED, other) >= 0));
+                        .anyMatch(other -> LedgerGuest.resumed(log(other)) >= 0));
         Member heir = cluster.hostOf(VM);
-        long kept = last(RESUMED, heir);
-        require(kept >= acknowledged, acknowledged + " rows were acknowledged, but only " + kept + " are left");
+        LedgerGuest.requireKept(acknowledged, LedgerGuest.resumed(log(heir)));
         return heir;
     }
 
@@ -171,26 +161,14 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         LocalCluster.await(
                 "PostgreSQL commits on " + host.name(),
                 DatabaseCluster.TIMEOUT_MS,
-                () -> last(COMMITTED, host) > known + NEW_ROWS);
+                () -> LedgerGuest.committed(log(host)) > known + LedgerGuest.NEW_ROWS);
     }
 
-    private void verify() {
-        cluster.awaitHealthy(VM);
-        String client = "exec " + VM + " client.sh ";
-        require(cluster.run(client + "psql -Atc", IS_CONSISTENT).equals("t"), "the table has gaps or wrong rows");
-        cluster.run(client + "pg_amcheck --heapallindexed");
-        cluster.run("cluster check");
-    }
-
-    /** Returns the number in the last matching line of the guest's log on a host, or -1. */
-    private static long last(Pattern line, Member host) {
+    private static String log(Member host) {
         try {
-            return line.matcher(Files.readString(host.serialLog(VM), StandardCharsets.ISO_8859_1))
-                    .results()
-                    .mapToLong(match -> Long.parseLong(match.group(1)))
-                    .reduce(-1, (earlier, later) -> later);
+            return Files.readString(host.serialLog(VM), StandardCharsets.ISO_8859_1);
         } catch (NoSuchFileException e) {
-            return -1;
+            return "";
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

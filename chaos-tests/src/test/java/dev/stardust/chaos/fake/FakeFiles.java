@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 
 /**
  * The small files of {@link FakeLinux}. They stay in memory until {@link #sync}. A disk holds its files as JSON in the first KiB, which
@@ -40,6 +41,18 @@ final class FakeFiles {
     /** @param text null removes the file */
     void write(String path, String text) {
         state.unflushed.put(path, text);
+    }
+
+    /** Writes random data behind the files of a path's disk. */
+    void fill(String path, int mib) throws IOException {
+        NativeBuffer data = new NativeBuffer(1 << 20);
+        Random random = new Random(1);
+        byte[] bytes = new byte[data.capacity()];
+        for (long at = 1; at <= mib; at++) {
+            random.nextBytes(bytes);
+            data.buffer().put(0, bytes);
+            locate(path).disk().write(at << 20, data.address(), bytes.length);
+        }
     }
 
     void sync() throws IOException {

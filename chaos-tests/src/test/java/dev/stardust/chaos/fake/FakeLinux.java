@@ -103,6 +103,8 @@ public final class FakeLinux implements FakeVm.Guest {
                 }
                 script.output += text;
             }
+            case "dd" ->
+                files.fill(command.replaceAll(".* of=(\\S+) .*", "$1"), Integer.parseInt(last.replace("count=", "")));
             case "rm" -> files.write(last, null);
             case "sync" -> files.sync();
             case "poweroff", "reboot" -> {

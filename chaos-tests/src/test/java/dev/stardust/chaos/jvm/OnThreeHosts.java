@@ -32,9 +32,14 @@ abstract class OnThreeHosts {
     /** Uses node-1, which the tests therefore keep running. */
     Operator user;
 
+    /** A class may add hosts. */
+    int hosts() {
+        return 3;
+    }
+
     @BeforeAll
     void startCluster(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws Exception {
-        cluster = JvmCluster.start(directory, 3);
+        cluster = JvmCluster.start(directory, hosts());
         user = cluster.operator();
         user.out("cluster set rebalance off");
         for (Member host : cluster.members()) {

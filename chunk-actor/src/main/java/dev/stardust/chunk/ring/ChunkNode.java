@@ -16,6 +16,7 @@ import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;
+import dev.stardust.cluster.stream.BandwidthBudget;
 import dev.stardust.cluster.stream.StreamTransport;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -277,6 +278,11 @@ public final class ChunkNode implements AutoCloseable {
 
     ChunkInbox inbox() {
         return inbox;
+    }
+
+    /** Returns the host's bandwidth budget. Internal: not part of the supported API. */
+    public BandwidthBudget budget() {
+        return budgets.shared();
     }
 
     PeerBudgets budgets() {

@@ -28,6 +28,10 @@ final class PeerBudgets {
         this.budget = budget;
     }
 
+    BandwidthBudget shared() {
+        return budget;
+    }
+
     /** Completes once the batches that were sent to a host so far are paid for. */
     CompletableFuture<Void> paid(String peer) {
         return payments.getOrDefault(peer, PAID).copy();

@@ -10,9 +10,13 @@ import dev.stardust.vm.actor.MigrationReport;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.actor.move.MovingDisks;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -20,6 +24,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -118,6 +123,15 @@ public final class HostDriver implements WorkerDriver {
     @Override
     public CompletionStage<String> offered(String vm, String spec) {
         return source.offered(vm, spec);
+    }
+
+    @Override
+    public UnaryOperator<RoundSoFar> followCopies(Attempt attempt, String spec, int mibPerSecond) {
+        List<String> names = Mirrors.namesOf(Json.read(spec, ResolvedSpec.class));
+        return copies.disks
+                .map(disks -> disks.followCopies(names, attempt.target(), mibPerSecond))
+                .<UnaryOperator<RoundSoFar>>map(sent -> round -> round.plus(sent.doneBlocks(), sent.totalBlocks()))
+                .orElseGet(UnaryOperator::identity);
     }
 
     @Override

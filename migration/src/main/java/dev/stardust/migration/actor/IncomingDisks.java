@@ -10,7 +10,9 @@ import dev.stardust.vm.actor.move.ChunkFetch;
 import dev.stardust.vm.actor.move.DiskName;
 import dev.stardust.vm.actor.move.MovingDisks;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.mirror.host.CopyTransfer;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.List;
@@ -20,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Gives the disks of one incoming VM the content that its source need not send. The steps block. */
 final class IncomingDisks {
-    /** A session field: the bytes that the target has fetched as chunks. */
+    /** A session field: the bytes that the target has fetched as chunks, or received for standby copies. */
     private static final String FETCHED_BYTES = "fetchedBytes";
 
     private final MovingDisks disks;
@@ -28,13 +30,15 @@ final class IncomingDisks {
     private final Map<Integer, DiskChunks> chunks;
     private final CompletableFuture<?> cancelled = new CompletableFuture<>();
     private final ChunkFetch fetch;
+    private final CopyTransfer copies;
     private final long startNs = System.nanoTime();
 
-    IncomingDisks(MovingDisks disks, ResolvedSpec vm, OfferFields offer) {
+    IncomingDisks(MovingDisks disks, ResolvedSpec vm, String self, OfferFields offer) {
         this.disks = disks;
         this.vm = vm;
         chunks = offer.diskChunks();
         fetch = disks.newFetch(offer.mibPerSecond(), cancelled);
+        copies = disks.followCopies(Mirrors.namesOf(vm), self, offer.mibPerSecond());
         int own = vm.disks().size();
         List<VolumeMount> volumes = vm.extras().volumes();
         for (int position : chunks.keySet()) {
@@ -55,10 +59,11 @@ final class IncomingDisks {
     /** Counts the chunks like the blocks of a first round. */
     RoundSoFar soFar() {
         return new RoundSoFar(
-                1,
-                fetch.doneBytes() / DeltaVolume.BLOCK_BYTES,
-                fetch.totalBytes() / DeltaVolume.BLOCK_BYTES,
-                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - startNs));
+                        1,
+                        fetch.doneBytes() / DeltaVolume.BLOCK_BYTES,
+                        fetch.totalBytes() / DeltaVolume.BLOCK_BYTES,
+                        TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - startNs))
+                .plus(copies.doneBlocks(), copies.totalBlocks());
     }
 
     /** Fetches the chunks of the VM's own disks and of the volumes that it writes to. */
@@ -94,6 +99,8 @@ final class IncomingDisks {
     }
 
     String addedTo(String session) {
-        return JsonFields.with(session, Map.of(FETCHED_BYTES, fetch.wireBytes(), MigrationOps.DISK_CHUNKS, chunks));
+        return JsonFields.with(
+                session,
+                Map.of(FETCHED_BYTES, fetch.wireBytes() + copies.receivedBytes(), MigrationOps.DISK_CHUNKS, chunks));
     }
 }

@@ -40,6 +40,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -144,6 +145,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         private final boolean source;
         private final Set<Object> timers = new HashSet<>();
         private int mibPerSecond;
+        private UnaryOperator<RoundSoFar> withCopies = UnaryOperator.identity();
         private boolean hasTimeout;
         /** The name of the target host; null unless this process has started the migration. */
         private String target;
@@ -280,6 +282,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 true);
         Run run = runs.get(attempt.vm());
         run.mibPerSecond = terms.mibPerSecond();
+        run.withCopies = worker.followCopies(attempt, m.spec(), terms.mibPerSecond());
         run.hasTimeout = terms.timeoutS() > 0;
         run.target = Picture.of(registry.now()).hostName(attempt.target());
         timers.startTimerWithFixedDelay(run.timer(PROGRESS_TIMER), new PollProgress(attempt), PROGRESS_POLL_INTERVAL);
@@ -350,7 +353,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                                 replyTo -> new GetProgress(m.attempt().id(), replyTo),
                                 PIECE_WITHIN,
                                 getContext().getSystem().scheduler())
-                        .thenApply(target -> Objects.requireNonNullElse(target.going(), RoundSoFar.NONE));
+                        .thenApply(target -> Objects.requireNonNullElse(target.going(), RoundSoFar.NONE))
+                        .thenApply(run.withCopies);
         soFar.thenAccept(round -> me.tell(new RoundProgress(m.attempt(), round)));
         return this;
     }

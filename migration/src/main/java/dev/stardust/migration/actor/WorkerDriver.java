@@ -6,6 +6,7 @@ import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 
 /**
  * Executes the commands of the migration state machines on this host's worker processes and files. No method blocks the
@@ -35,6 +36,14 @@ public interface WorkerDriver {
     /** Returns whether an outgoing migration waits for others to release memory. Internal: not part of the supported API. */
     default boolean isQueued(Attempt attempt) {
         return false;
+    }
+
+    /**
+     * Limits the bandwidth with which the target of an outgoing migration gets its standby copies. Returns a function that
+     * adds their progress to the target's own. Internal: not part of the supported API.
+     */
+    default UnaryOperator<RoundSoFar> followCopies(Attempt attempt, String spec, int mibPerSecond) {
+        return UnaryOperator.identity();
     }
 
     /** Limits the bandwidth of an outgoing migration's rounds. */

@@ -25,6 +25,11 @@ public record RoundSoFar(
         this(round, done, total, micros, null);
     }
 
+    /** Returns this progress with further blocks. Internal: not part of the supported API. */
+    public RoundSoFar plus(long moreDone, long moreTotal) {
+        return new RoundSoFar(round, done + moreDone, total + moreTotal, micros, bytes);
+    }
+
     /** Returns the percentage of pages and blocks processed. */
     public int percent() {
         return total == 0 ? 0 : (int) (100 * done / total);

@@ -12,6 +12,7 @@ import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.disk.BlockFrames;
 import dev.stardust.migration.disk.BlockHashes;
@@ -67,7 +68,8 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         OfflineMoves.Offer offer = Json.read(offerJson, OfflineMoves.Offer.class);
         validate(offer);
         offered = offer.parts();
-        host.data().requireSpace(offered);
+        copies = host.data().followCopies(move, host.catalog().now(), offer.mibPerSecond());
+        host.data().requireSpace(offered, offer.copiedBlocks());
         hold.takeIncoming(offer.records());
         fetch = host.data().newFetch(offer.mibPerSecond(), cancelled);
         StreamTransport transport = resources.add(host.streams().get());
@@ -207,11 +209,13 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         }
     }
 
-    /** The source adds the bytes of the chunks to its own. */
+    /** The source adds the bytes of the chunks and standby copies, and their progress, to its own. */
     @Override
     MigrationProgress progress() {
         long bytes = fetch == null ? 0 : fetch.wireBytes();
-        return progress(List.of(new RoundStats(1, 0, 0, 0, 0, 0, 0, 0, bytes, 0, 0)), null);
+        return progress(
+                List.of(new RoundStats(1, 0, 0, 0, 0, 0, 0, 0, bytes + copies.receivedBytes(), 0, 0)),
+                new RoundSoFar(1, copies.doneBlocks(), copies.totalBlocks(), 0));
     }
 
     private static void unchecked(BlockingTasks.Step step) {

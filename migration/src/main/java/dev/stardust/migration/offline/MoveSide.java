@@ -17,6 +17,7 @@ import dev.stardust.vm.actor.lifecycle.MoveHold;
 import dev.stardust.vm.actor.move.MovedData;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.mirror.host.CopyTransfer;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CancellationException;
@@ -44,6 +45,9 @@ abstract class MoveSide {
     /** The parts of which this host has a whole or partial copy. */
     List<MovedData.Part> parts = List.of();
 
+    /** This host's part in the target's standby copies. */
+    volatile CopyTransfer copies;
+
     private final long startNs = System.nanoTime();
 
     /** Whether the failure is a conflict with another request, which a drain does not report because it passes. */
@@ -57,6 +61,7 @@ abstract class MoveSide {
     MoveSide(OfflineMoves.Host host, OfflineMove move) {
         this.host = host;
         this.move = move;
+        copies = new CopyTransfer(move.target(), 0);
         hold = new MoveHold(host.id(), host.vms(), host.actor(), move, cancelled);
     }
 

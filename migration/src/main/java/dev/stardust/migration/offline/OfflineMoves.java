@@ -100,8 +100,14 @@ public final class OfflineMoves {
      *
      * @param replyTo the stream for the hashes of the blocks that the target has
      * @param mibPerSecond the bandwidth limit, or 0
+     * @param copiedBlocks the blocks of the standby copies that the target gets beside the stream
      */
-    record Offer(List<VmRecord> records, List<MovedData.Part> parts, StreamSession replyTo, int mibPerSecond) {}
+    record Offer(
+            List<VmRecord> records,
+            List<MovedData.Part> parts,
+            StreamSession replyTo,
+            int mibPerSecond,
+            long copiedBlocks) {}
 
     /** A field of the target's session: its disks start from the parts' chunks, and it sends hashes for each. */
     static final String COMPARES = "compares";
@@ -173,7 +179,7 @@ public final class OfflineMoves {
             // A snapshot or a deduplication pass may replace a disk's files while they are read.
             List<MovedData.Part> parts =
                     RetryPolicy.IMMEDIATE.call(e -> true, () -> host.data().list(vms, volumes, List.of()));
-            return Optional.of(parts.stream().mapToLong(MovedData.Part::blocks).sum() * DeltaVolume.BLOCK_BYTES);
+            return Optional.of(MovedData.blocksOf(parts) * DeltaVolume.BLOCK_BYTES);
         } catch (IOException | RuntimeException e) {
             return Optional.empty();
         }

@@ -24,6 +24,8 @@ import dev.stardust.migration.stream.StreamWriter;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.move.MovedData;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -54,7 +56,8 @@ final class OutgoingMove extends MoveSide {
 
     private volatile LongSupplier doneBlocks = () -> 0;
     private volatile long totalBlocks;
-    private volatile long sendStartNs;
+    private volatile RoundSoFar ofTarget = RoundSoFar.NONE;
+    private volatile long sendStartNs = System.nanoTime();
     private volatile List<RoundStats> rounds = List.of();
 
     OutgoingMove(OfflineMoves.Host host, OfflineMoves.Begin request) {
@@ -66,6 +69,7 @@ final class OutgoingMove extends MoveSide {
 
     @Override
     void transfer(SessionResources resources, Lane timers) throws IOException {
+        copies = host.data().followCopies(move, host.catalog().now(), terms.mibPerSecond());
         timers.every(MoveEntry.RESERVATION_TTL_MS / 3, "renewing the reservation of a move", () -> {
             var unused = host.catalog().change("renewing the reservation of a move", move::renew);
         });
@@ -76,15 +80,13 @@ final class OutgoingMove extends MoveSide {
         }
         List<VmRecord> records = hold.takeOutgoing(restarts, targetName);
         timers.every(0, RetryPolicy.STEADY.delayMs(), "showing the progress of a move", this::describe);
-        parts = host.data()
-                .list(
-                        move.vms().keySet(),
-                        move.volumes(),
-                        move.mirrors(await(host.catalog().current())));
+        Picture picture = await(host.catalog().current());
+        parts = host.data().list(move.vms().keySet(), move.volumes(), move.mirrors(picture));
         checkCancelled();
         StreamTransport transport = resources.add(host.streams().get());
         StreamReceiver replies = resources.add(transport.openReceiver());
-        String session = offer(new OfflineMoves.Offer(records, parts, replies.session(), terms.mibPerSecond()));
+        String session = offer(
+                new OfflineMoves.Offer(records, parts, replies.session(), terms.mibPerSecond(), copiedBlocks(picture)));
         StreamWriter link =
                 new StreamWriter(resources.add(transport.openSender(Json.read(session, StreamSession.class))));
         var unused = cancelled.thenRun(link::cancel);
@@ -94,6 +96,21 @@ final class OutgoingMove extends MoveSide {
                 Json.read(session, JsonNode.class).path(OfflineMoves.COMPARES).asBoolean();
         send(link, compares ? new TargetBlocks(replies, link) : TargetBlocks.EMPTY, resources);
         awaitTarget();
+    }
+
+    /** Counts the blocks of the mirrors of which the target has never had a complete copy. */
+    private long copiedBlocks(Picture picture) throws IOException {
+        List<String> mirrors = move.mirrors(picture);
+        List<String> present = mirrors.stream()
+                .filter(name -> picture.find(Kind.MIRRORS, name)
+                        .flatMap(entry -> entry.copyOn(move.target()))
+                        .filter(copy -> copy.state() != MirrorEntry.State.NEW)
+                        .isPresent())
+                .toList();
+        return present.equals(mirrors)
+                ? 0
+                : MovedData.blocksOf(host.data().list(move.vms().keySet(), move.volumes(), present))
+                        - MovedData.blocksOf(parts);
     }
 
     private void describe() {
@@ -123,7 +140,7 @@ final class OutgoingMove extends MoveSide {
     private void send(StreamWriter link, TargetBlocks target, SessionResources resources) throws IOException {
         PageEncoder encoder = BlockFrames.encoder(BlockFrames.sink(link, resources), resources);
         sendStartNs = System.nanoTime();
-        totalBlocks = parts.stream().mapToLong(MovedData.Part::blocks).sum();
+        totalBlocks = MovedData.blocksOf(parts);
         long sentBlocks = 0;
         for (int i = 0; i < parts.size(); i++) {
             if (parts.get(i).type() == MovedData.Type.FILE) {
@@ -151,9 +168,7 @@ final class OutgoingMove extends MoveSide {
 
     /** Counts the next blocks that the encoder takes as the whole part, whose other blocks are chunks. */
     private void measure(MovedData.Part part, long blocks, PageEncoder encoder) {
-        long before = parts.subList(0, parts.indexOf(part)).stream()
-                .mapToLong(MovedData.Part::blocks)
-                .sum();
+        long before = MovedData.blocksOf(parts.subList(0, parts.indexOf(part)));
         long taken = encoder.taken();
         doneBlocks =
                 () -> before + Math.round((double) part.blocks() * (encoder.taken() - taken) / Math.max(1, blocks));
@@ -179,6 +194,7 @@ final class OutgoingMove extends MoveSide {
                 }
                 cancelled.complete("");
             }
+            target.map(MigrationProgress::going).ifPresent(going -> ofTarget = going);
             target.ifPresent(alive -> silence.reset());
         } while (silence.pause());
         throw new IOException("host " + targetName + " stopped responding: check it with 'stardust node ls'");
@@ -226,7 +242,10 @@ final class OutgoingMove extends MoveSide {
 
     private RoundSoFar going() {
         long total = totalBlocks;
-        return total == 0 ? null : new RoundSoFar(1, Math.min(total, doneBlocks.getAsLong()), total, sendMicros());
+        RoundSoFar going = new RoundSoFar(1, Math.min(total, doneBlocks.getAsLong()), total, sendMicros())
+                .plus(copies.doneBlocks(), copies.totalBlocks())
+                .plus(ofTarget.done(), ofTarget.total());
+        return going.total() == 0 ? null : going;
     }
 
     @Override

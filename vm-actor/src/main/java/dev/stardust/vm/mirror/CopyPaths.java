@@ -17,6 +17,11 @@ import java.util.zip.CRC32C;
  * @param delta the delta file of its first layer
  */
 public record CopyPaths(Path extents, Path delta) {
+    /** Names the files of the volume or standby copy in a directory. */
+    public static CopyPaths in(Path directory) {
+        return new CopyPaths(directory.resolve("extents"), directory.resolve("delta"));
+    }
+
     public Path directory() {
         return delta.getParent();
     }

@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.mirror.host.HostMirrors;
+import dev.stardust.vm.start.BlockingTasks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -79,21 +80,8 @@ public record DiskReplicator(
                 .thenCompose(begun -> forgetOthers(vm, epoch));
     }
 
-    private static CompletionStage<Void> inBackground(Step step) {
-        return CompletableFuture.runAsync(
-                () -> {
-                    try {
-                        step.run();
-                    } catch (IOException e) {
-                        throw new UncheckedIOException(e.getMessage(), e);
-                    }
-                },
-                Background.shared().executor("replicas"));
-    }
-
-    @FunctionalInterface
-    private interface Step {
-        void run() throws IOException;
+    private static CompletionStage<Void> inBackground(BlockingTasks.Step step) {
+        return new BlockingTasks(Background.shared().executor("replicas")).run(step);
     }
 
     private void beginMirror(ResolvedSpec vm, int disk) throws IOException {

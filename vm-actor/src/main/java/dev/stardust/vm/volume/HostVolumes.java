@@ -106,7 +106,7 @@ public final class HostVolumes {
      * @throws IOException with a message for the user, also if the volume is smaller than requested
      */
     public DiskFiles disk(VolumeMount volume) throws IOException {
-        if (copyIn(folder(volume.name())).isIncoming()) {
+        if (CopyPaths.in(folder(volume.name())).isIncoming()) {
             return describe(volume); // The node has these files open until the migration commits.
         }
         DiskLayers layers = free(volume);
@@ -221,7 +221,8 @@ public final class HostVolumes {
             }
             Path made = prepare(whole, id);
             if (keepsCopy) {
-                Files.createLink(copyIn(made).dirtyRegions(), copyIn(files).dirtyRegions());
+                Files.createLink(
+                        CopyPaths.in(made).dirtyRegions(), CopyPaths.in(files).dirtyRegions());
             }
             putInPlace(volume.name(), made, files);
             resume(volume.name());
@@ -309,10 +310,6 @@ public final class HostVolumes {
         }
         putInPlace(volume, made, folder.resolve(volume));
         resume(volume);
-    }
-
-    private static CopyPaths copyIn(Path directory) {
-        return new CopyPaths(directory.resolve(EXTENTS), directory.resolve(DELTA));
     }
 
     /** Returns a temporary directory with the files of a new volume. */

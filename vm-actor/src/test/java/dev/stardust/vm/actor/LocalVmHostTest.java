@@ -130,8 +130,9 @@ class LocalVmHostTest {
         MovedData data = new MovedData(host(), null, null);
         LongFunction<List<MovedData.Part>> volume = blocks ->
                 List.of(new MovedData.Part(MovedData.Type.VOLUME, "data", "", "", blocks * 4096, blocks, null));
-        data.requireSpace(volume.apply(1));
-        String message = assertThrows(IOException.class, () -> data.requireSpace(volume.apply(1L << 45)))
+        data.requireSpace(volume.apply(1), 0);
+        assertThrows(IOException.class, () -> data.requireSpace(volume.apply(1), 1L << 45));
+        String message = assertThrows(IOException.class, () -> data.requireSpace(volume.apply(1L << 45), 0))
                 .getMessage();
         assertTrue(message.contains("MiB more free space"), message);
     }

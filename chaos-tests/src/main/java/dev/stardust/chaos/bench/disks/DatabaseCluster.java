@@ -1,13 +1,9 @@
 package dev.stardust.chaos.bench.disks;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.bench.cluster.ThreeNodes;
-import dev.stardust.chaos.bench.density.DensityImages;
-import dev.stardust.chaos.lab.LabCache;
-import dev.stardust.chaos.report.Report;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -17,7 +13,6 @@ import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.stream.Stream;
 
 /**
@@ -27,32 +22,15 @@ import java.util.stream.Stream;
  * @param diskload the image's load generator, for use outside a guest
  */
 public record DatabaseCluster(LocalCluster nodes, Path diskload) {
-    public static final String IMAGE = "postgres";
     public static final int TIMEOUT_MS = 600_000;
 
-    private static final int BUILD_TIMEOUT_S = 1800;
-
     public static DatabaseCluster start(Teardown teardown) throws IOException {
-        Path built = buildImage();
-        DatabaseCluster cluster = new DatabaseCluster(ThreeNodes.startWithTls(teardown), built.resolve("diskload"));
-        Path archive =
-                DensityImages.archive(cluster.nodes.folder().resolve("image.tar"), List.of(built.resolve("layer.tar")));
-        cluster.run("image import --name " + IMAGE, archive.toString());
+        DatabaseImage image = DatabaseImage.prepare();
+        DatabaseCluster cluster = new DatabaseCluster(ThreeNodes.startWithTls(teardown), image.diskload());
+        Path archive = image.archive(cluster.nodes.folder());
+        cluster.run("image import --name " + DatabaseImage.NAME, archive.toString());
         Files.delete(archive);
         return cluster;
-    }
-
-    private static Path buildImage() throws IOException {
-        Path sources = Report.home().resolve("benchmarks/disks").toAbsolutePath();
-        String recipe;
-        try (Stream<Path> files = Files.walk(sources)) {
-            recipe = LabCache.digest(
-                    List.of(), files.filter(Files::isRegularFile).sorted().toList());
-        }
-        return LabCache.ofUser().get("disks-" + recipe, path -> {
-            System.out.println("Building an image with PostgreSQL. Later runs reuse it.");
-            External.run(BUILD_TIMEOUT_S, List.of(sources.resolve("build.sh").toString(), path.toString()));
-        });
     }
 
     /**
@@ -82,7 +60,7 @@ public record DatabaseCluster(LocalCluster nodes, Path diskload) {
     private void runContainer(String name, String durability, String command, String placement) {
         run("run -d --runtime container --net none --stop-timeout 1 --memory 512MiB --restart always"
                 + placement + " --name " + name + " -v " + name + ":/data:size=8GiB"
-                + (durability.equals("replicated") ? ":replicated " : " ") + IMAGE + " " + command);
+                + (durability.equals("replicated") ? ":replicated " : " ") + DatabaseImage.NAME + " " + command);
         if (durability.equals("replicated")) {
             awaitHealthy(name);
         }

@@ -20,6 +20,7 @@ import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.mirror.host.CopyTransfer;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.volume.HostVolumes;
 import java.io.Closeable;
@@ -183,23 +184,26 @@ public final class MovedData {
         return (int) Math.min(BLOCK_BYTES, part.sizeBytes() - block * BLOCK_BYTES);
     }
 
-    /** Fails unless this host's disks have space for the blocks of these parts. */
-    public void requireSpace(List<Part> parts) throws IOException {
+    /** Fails unless this host's disks have space for the blocks of these parts, and for further blocks of disks. */
+    public void requireSpace(List<Part> parts, long moreBlocks) throws IOException {
+        long blocks = blocksOf(parts) + moreBlocks;
         List<Part> saves = parts.stream().filter(MovedData::isSave).toList();
         Optional<Path> device = saves.isEmpty()
                 ? Optional.empty()
                 : host.persistent().orElseThrow().directories().device();
         if (device.isPresent() && !Files.getFileStore(device.get()).equals(Files.getFileStore(host.data()))) {
-            requireSpace(saves, device.get(), "its device for saves");
-            requireSpace(parts.stream().filter(part -> !isSave(part)).toList(), host.data(), "its disk");
-        } else {
-            requireSpace(parts, host.data(), "its disk");
+            requireSpace(blocksOf(saves), device.get(), "its device for saves");
+            blocks -= blocksOf(saves);
         }
+        requireSpace(blocks, host.data(), "its disk");
     }
 
-    private static void requireSpace(List<Part> parts, Path directory, String disk) throws IOException {
-        long bytes = parts.stream().mapToLong(Part::blocks).sum() * BLOCK_BYTES;
-        long missing = FreeSpaceReserve.missing(directory, bytes);
+    public static long blocksOf(List<Part> parts) {
+        return parts.stream().mapToLong(Part::blocks).sum();
+    }
+
+    private static void requireSpace(long blocks, Path directory, String disk) throws IOException {
+        long missing = FreeSpaceReserve.missing(directory, blocks * BLOCK_BYTES);
         if (missing > 0) {
             throw new IOException(disk + " needs " + ((missing >> 20) + 1)
                     + " MiB more free space. Free space there, or choose another target host");
@@ -213,6 +217,11 @@ public final class MovedData {
     /** Creates the chunk fetch of one move. {@code mibPerSecond} is 0 for no limit. */
     public ChunkFetch newFetch(int mibPerSecond, CompletableFuture<?> cancelled) {
         return disks.newFetch(mibPerSecond, cancelled);
+    }
+
+    /** See {@link MovingDisks#followCopies}. */
+    public CopyTransfer followCopies(OfflineMove move, Picture picture, int mibPerSecond) {
+        return disks.followCopies(move.mirrors(picture), move.target(), mibPerSecond);
     }
 
     /**

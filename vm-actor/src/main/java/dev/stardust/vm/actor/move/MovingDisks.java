@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.mirror.CopyPaths;
+import dev.stardust.vm.mirror.host.CopyTransfer;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,6 +62,13 @@ public final class MovingDisks {
     /** Creates the chunk fetch of one move. {@code mibPerSecond} is 0 for no limit. */
     public ChunkFetch newFetch(int mibPerSecond, CompletableFuture<?> cancelled) {
         return new ChunkFetch(chunks, mibPerSecond, cancelled);
+    }
+
+    /** Starts to limit and to count the copies that a move creates of the mirrors among these names. Does not block. */
+    public CopyTransfer followCopies(List<String> names, String target, int mibPerSecond) {
+        CopyTransfer transfer = new CopyTransfer(target, mibPerSecond);
+        host.mirrors().ifPresent(mirrors -> mirrors.follow(names, transfer));
+        return transfer;
     }
 
     DiskLayers layers(DiskName disk) throws IOException {

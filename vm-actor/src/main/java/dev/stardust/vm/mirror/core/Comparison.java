@@ -23,16 +23,22 @@ final class Comparison {
     private final RegionLayout layout;
     private final long sizeBytes;
     private final BitSet pending;
+    private final long totalBytes;
     private final Queue<Fetch> repairs = new ArrayDeque<>();
     private int nextRegion;
     private int digests;
     private int fetches;
+    private long comparedRegions;
+
+    /** The bytes of the repairs that are queued or on their way. */
+    private long missingBytes;
 
     Comparison(int tag, RegionLayout layout, long sizeBytes, BitSet regions) {
         this.tag = tag;
         this.layout = layout;
         this.sizeBytes = sizeBytes;
         pending = regions.get(0, layout.regions(sizeBytes));
+        totalBytes = pending.cardinality() * layout.regionBytes();
     }
 
     /**
@@ -73,6 +79,7 @@ final class Comparison {
     /** Takes the standby's response for a region, and queues its repairs. */
     void compared(Differs differs) {
         digests--;
+        comparedRegions++;
         repair(differs);
     }
 
@@ -86,14 +93,20 @@ final class Comparison {
             long length = Math.min((long) (end - first) * layout.pieceBytes(), sizeBytes - offset);
             if (offset >= 0 && length > 0) {
                 repairs.add(new Fetch(tag, offset, (int) length));
+                missingBytes += length;
             }
             first = pieces.nextSetBit(end);
         }
     }
 
     /** Notes that a repair has been passed to the standby. */
-    void fetched() {
+    void fetched(int bytes) {
         fetches--;
+        missingBytes -= bytes;
+    }
+
+    CopyProgress progress() {
+        return new CopyProgress(Math.max(0, comparedRegions * layout.regionBytes() - missingBytes), totalBytes);
     }
 
     boolean isDone() {

@@ -21,6 +21,7 @@ import dev.stardust.vm.mirror.RegionLayout;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
@@ -188,7 +189,7 @@ public final class MirrorPrimary {
         if (message instanceof Repair repair) {
             mayBeDirty = true;
             followers.onLink(repair.tag()).filter(Follower::getsWrites).ifPresent(follower -> {
-                follower.comparison.fetched();
+                follower.comparison.fetched(repair.data().length);
                 followers.send(follower, repair);
             });
         } else if (message instanceof Compare compare) {
@@ -401,6 +402,11 @@ public final class MirrorPrimary {
             }
             effects.scrubbed(result);
         }
+    }
+
+    /** Returns how far the reconciliation of the standby on a connection is; empty before it has begun. */
+    public Optional<CopyProgress> progressOf(int link) {
+        return followers.onLink(link).filter(Follower::getsWrites).map(follower -> follower.comparison.progress());
     }
 
     /** Whether every in-sync standby has been reconciled, so that {@link #scrub} covers it. */

@@ -20,6 +20,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.DirtyRegionFile;
 import dev.stardust.vm.mirror.RegionLayout;
+import dev.stardust.vm.mirror.core.CopyProgress;
 import dev.stardust.vm.mirror.core.CopyRecord;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.worker.FileTree;
@@ -44,7 +45,14 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
     /** No volume name starts with a dot. */
     private static final String STANDBY = ".standby-";
 
-    private static final int FETCH_CHUNKS = 1024;
+    /** About 8 MiB, which is the burst of a move that has a bandwidth limit. */
+    private static final int FETCH_CHUNKS = 256;
+
+    /** Learns of each batch of chunks that has arrived, and may delay the next. */
+    @FunctionalInterface
+    interface FetchListener {
+        void fetched(CopyProgress soFar, long bytes) throws IOException;
+    }
 
     CopyPaths home(String mirror) {
         return DiskReplicas.parse(mirror)
@@ -53,7 +61,7 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
                     Path directory = vmDirectory(disk.vm());
                     return new CopyPaths(directory.resolve(serial + ".extents"), directory.resolve(serial + ".delta"));
                 })
-                .orElseGet(() -> in(DataLayout.volumes(data).resolve(mirror)));
+                .orElseGet(() -> CopyPaths.in(DataLayout.volumes(data).resolve(mirror)));
     }
 
     Path vmDirectory(String vm) {
@@ -61,11 +69,7 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
     }
 
     CopyPaths standby(String id) {
-        return in(DataLayout.volumes(data).resolve(STANDBY + id));
-    }
-
-    private static CopyPaths in(Path directory) {
-        return new CopyPaths(directory.resolve("extents"), directory.resolve("delta"));
+        return CopyPaths.in(DataLayout.volumes(data).resolve(STANDBY + id));
     }
 
     Optional<CopyPaths> locate(CopyRecord copy) throws IOException {
@@ -102,19 +106,24 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
     }
 
     /** Brings all chunks of a manifest to this host, so that a copy on it depends on no other host. */
-    void fetch(ChunkId origin, Runnable progress) throws IOException {
+    void fetch(ChunkId origin, FetchListener listener) throws IOException {
         WriterLease lease = chunks.store().lease();
         try (lease) {
             Manifest manifest = ManifestStore.read(origin, chunks.tier());
             Set<ChunkId> missing = new LinkedHashSet<>();
+            long doneBytes = 0;
+            long totalBytes = manifest.dataBytes();
             for (int i = 0; i < manifest.count(); i++) {
+                doneBytes += manifest.length(i);
                 if (!chunks.store().seemsToHave(manifest.id(i))) {
                     missing.add(manifest.id(i));
                 }
-                if (missing.size() == FETCH_CHUNKS || (i == manifest.count() - 1 && !missing.isEmpty())) {
-                    chunks.tier().bring(List.copyOf(missing)).join();
+                if (missing.size() == FETCH_CHUNKS || i == manifest.count() - 1) {
+                    long bytes = missing.isEmpty()
+                            ? 0
+                            : chunks.tier().bring(List.copyOf(missing)).join().fetchedBytes();
                     missing.clear();
-                    progress.run();
+                    listener.fetched(new CopyProgress(doneBytes, totalBytes), bytes);
                 }
             }
             chunks.store().sync();

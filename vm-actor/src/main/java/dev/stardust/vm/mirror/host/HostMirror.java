@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.MirrorConnection;
+import dev.stardust.vm.mirror.MirrorMessage;
 import dev.stardust.vm.mirror.MirrorMessage.Hello;
 import dev.stardust.vm.mirror.core.CopyRecord;
 import dev.stardust.vm.mirror.core.ScrubResult;
@@ -120,6 +121,10 @@ final class HostMirror {
         return role.holds.get() == 0
                 && !lock.isLocked()
                 && context.records().of(name).isEmpty();
+    }
+
+    void follow(CopyTransfer transfer) {
+        role.traffic.follow(transfer);
     }
 
     void usedBy(String vm) {
@@ -292,6 +297,10 @@ final class HostMirror {
             if (cancelled.getAsBoolean()) {
                 throw new InterruptedIOException("the move was cancelled");
             }
+            if (context.catalog().now().full().contains(context.self())) {
+                throw failure(
+                        "the target host has no free space for its copy. Free space there, or choose another target host");
+            }
             seen = pause(retry, seen, "its data does not arrive from its host");
         }
         if (previews) {
@@ -332,9 +341,18 @@ final class HostMirror {
             lock.unlock();
         }
         try {
-            session.run(context, hello, copy.record(), copy.paths(), progress::incrementAndGet);
+            session.run(context, hello, copy.record(), copy.paths(), this::applied);
         } finally {
             wake();
+        }
+    }
+
+    private void applied(MirrorMessage message) {
+        if (!(message instanceof MirrorMessage.Flush)) {
+            progress.incrementAndGet();
+        }
+        if (message instanceof MirrorMessage.Repair repair) {
+            role.traffic.to(context.self()).ifPresent(move -> move.received(repair.data().length));
         }
     }
 

@@ -81,6 +81,7 @@ public final class HostMirrors implements AutoCloseable {
                 new CopyFiles(node.data, node.chunks, node.arrivals),
                 new CopyRecords(DataLayout.mirrors(node.data)),
                 node.peers,
+                node.chunks.budget(),
                 host,
                 planner);
     }
@@ -294,6 +295,11 @@ public final class HostMirrors implements AutoCloseable {
                 mirror.removeHold();
             }
         }
+    }
+
+    /** Applies a move's limit to the mirrors among these names, and lets it count their progress. Does not block. */
+    public void follow(List<String> names, CopyTransfer transfer) {
+        names.stream().filter(this::knows).forEach(name -> mirror(name).follow(transfer));
     }
 
     /**

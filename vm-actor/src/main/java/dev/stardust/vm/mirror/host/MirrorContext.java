@@ -2,6 +2,7 @@ package dev.stardust.vm.mirror.host;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.stream.BandwidthBudget;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -17,6 +18,7 @@ record MirrorContext(
         CopyFiles files,
         CopyRecords records,
         PeerPort peers,
+        BandwidthBudget budget,
         MirrorHost host,
         MirrorHost.Planner planner) {
 

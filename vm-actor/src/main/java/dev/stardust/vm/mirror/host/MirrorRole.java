@@ -35,6 +35,7 @@ final class MirrorRole {
 
     final AtomicInteger scrubs = new AtomicInteger();
     final OwnCopies copies;
+    final MirrorTraffic traffic;
 
     /** The VM that last used the disk on this host, or null. */
     volatile String writer;
@@ -59,7 +60,8 @@ final class MirrorRole {
         this.wake = wake;
         plans = new Plans(name, context.planner());
         copies = new OwnCopies(name, context, plans);
-        preparation = new StandbyPreparation(name, context, progress);
+        traffic = new MirrorTraffic(name, context);
+        preparation = new StandbyPreparation(name, context, traffic, progress);
         writer = DiskReplicas.parse(name).map(DiskReplicas.Disk::vm).orElse(null);
     }
 
@@ -325,7 +327,7 @@ final class MirrorRole {
                 mayBeDirty = true;
                 long sizeBytes = CopyFiles.sizeBytes(own.paths());
                 String origin = SharedMaps.rootOf(own.paths().extents()).hex();
-                primary = new PrimarySession(name, context, plans, entry.get(), source, sizeBytes, wake);
+                primary = new PrimarySession(name, context, plans, traffic, entry.get(), source, sizeBytes, wake);
                 primary.start(origin);
             }
         } finally {

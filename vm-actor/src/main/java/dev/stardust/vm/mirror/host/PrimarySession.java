@@ -13,16 +13,20 @@ import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.mirror.MirrorMessage;
 import dev.stardust.vm.mirror.MirrorMessage.Failed;
+import dev.stardust.vm.mirror.MirrorMessage.Fetch;
 import dev.stardust.vm.mirror.MirrorMessage.Opened;
+import dev.stardust.vm.mirror.MirrorMessage.Write;
 import dev.stardust.vm.mirror.RegionLayout;
 import dev.stardust.vm.mirror.core.CopyPlan;
 import dev.stardust.vm.mirror.core.CopyRecord;
 import dev.stardust.vm.mirror.core.MirrorPrimary;
 import dev.stardust.vm.mirror.core.ScrubResult;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -46,6 +50,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
     private final String name;
     private final MirrorContext context;
     private final Plans plans;
+    private final MirrorTraffic traffic;
     private final SourceChannel source;
     private final long sizeBytes;
     private final Runnable onEnd;
@@ -69,6 +74,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
             String name,
             MirrorContext context,
             Plans plans,
+            MirrorTraffic traffic,
             MirrorEntry entry,
             SourceChannel source,
             long sizeBytes,
@@ -76,6 +82,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
         this.name = name;
         this.context = context;
         this.plans = plans;
+        this.traffic = traffic;
         this.entry = entry;
         this.source = source;
         this.sizeBytes = sizeBytes;
@@ -109,6 +116,9 @@ final class PrimarySession implements MirrorPrimary.Effects {
         ticker.offer(this::tickForever);
         while (true) {
             MirrorMessage message = source.receive();
+            if (message instanceof Write write) {
+                traffic.awaitBudget((long) write.data().length * connections());
+            }
             synchronized (this) {
                 if (closed || !core.fromSource(message)) {
                     throw new ClosedChannelException();
@@ -118,6 +128,10 @@ final class PrimarySession implements MirrorPrimary.Effects {
                 ticker.offer(this::recordFailure);
             }
         }
+    }
+
+    private synchronized int connections() {
+        return links.size();
     }
 
     private void recordFailure() {
@@ -157,6 +171,9 @@ final class PrimarySession implements MirrorPrimary.Effects {
                     entry = latest;
                     core.entryChanged(latest);
                     core.tick(plan);
+                    links.forEach(
+                            (link, connection) -> traffic.to(connection.host()).ifPresent(move -> core.progressOf(link)
+                                    .ifPresent(progress -> move.report(name, progress))));
                 }
             }
         } catch (IOException | RuntimeException e) {
@@ -172,12 +189,29 @@ final class PrimarySession implements MirrorPrimary.Effects {
 
     @Override
     public void toSource(MirrorMessage message) {
-        source.send(message);
+        if (message instanceof Fetch fetch
+                && traffic.isLimited(links.get(fetch.tag()).host())) {
+            String host = links.get(fetch.tag()).host();
+            threads.offer(() -> fetchWithinLimits(fetch, host));
+        } else {
+            source.send(message);
+        }
+    }
+
+    /** The request waits, and not the repair, behind which the guest's writes would queue. */
+    private void fetchWithinLimits(Fetch fetch, String host) {
+        List<String> inSync = entry.inSyncHosts();
+        try {
+            traffic.awaitRepair(host, fetch.length(), inSync.contains(host) || inSync.size() < entry.minCopies());
+            source.send(fetch);
+        } catch (InterruptedIOException e) {
+            stop();
+        }
     }
 
     @Override
     public void connect(int link, Copy standby) {
-        StandbyLink connection = new StandbyLink();
+        StandbyLink connection = new StandbyLink(standby.host());
         links.put(link, connection);
         threads.offer(() -> {
             try {
@@ -203,7 +237,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
 
     private synchronized void ended(int link, String host, String why) {
         if (!closed) {
-            if (lost.add(host)) {
+            if (entry.copyOn(host).isPresent() && lost.add(host)) {
                 LOG.info("lost the standby of {} on {}: {}", DiskReplicas.describe(name), hostName(host), why);
             }
             core.disconnected(link);

@@ -12,19 +12,29 @@ import java.util.function.Consumer;
 
 /** A primary's connection to one standby. It accepts messages while it is still connecting. Thread-safe. */
 final class StandbyLink {
+    private final String host;
     private final List<MirrorMessage> early = new ArrayList<>();
     private SocketChannel socket;
     private MirrorConnection connection;
     private boolean closed;
 
+    StandbyLink(String host) {
+        this.host = host;
+    }
+
+    /** Returns the id of the standby's host. */
+    String host() {
+        return host;
+    }
+
     /** Connects, and passes on the standby's messages. It ends only with an exception. */
-    void run(PeerPort port, HostAddress host, Consumer<MirrorMessage> receiver) throws IOException {
+    void run(PeerPort port, HostAddress address, Consumer<MirrorMessage> receiver) throws IOException {
         try (SocketChannel opened = SocketChannel.open()) {
             synchronized (this) {
                 socket = opened;
                 requireOpen();
             }
-            MirrorConnection connected = new MirrorConnection(port.connect(host, opened));
+            MirrorConnection connected = new MirrorConnection(port.connect(address, opened));
             synchronized (this) {
                 connection = connected;
                 requireOpen();

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.MirrorMessage.Hello;
+import dev.stardust.vm.mirror.core.CopyProgress;
 import dev.stardust.vm.mirror.core.CopyRecord;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,11 +23,13 @@ final class StandbyPreparation {
 
     private final String name;
     private final MirrorContext context;
+    private final MirrorTraffic traffic;
     private final Runnable progress;
     private ChunkId fetched;
     private CompletableFuture<Boolean> fetch;
 
-    StandbyPreparation(String name, MirrorContext context, Runnable progress) {
+    StandbyPreparation(String name, MirrorContext context, MirrorTraffic traffic, Runnable progress) {
+        this.traffic = traffic;
         this.name = name;
         this.context = context;
         this.progress = progress;
@@ -85,9 +88,19 @@ final class StandbyPreparation {
         return origin;
     }
 
+    private void fetched(CopyProgress soFar, long bytes) throws IOException {
+        progress.run();
+        Optional<CopyTransfer> move = traffic.to(context.self());
+        if (move.isPresent()) {
+            move.get().report(name, soFar);
+            move.get().received(bytes);
+            move.get().await(bytes);
+        }
+    }
+
     private boolean fetchNow(ChunkId origin) {
         try {
-            context.files().fetch(origin, progress);
+            context.files().fetch(origin, this::fetched);
             return true;
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);

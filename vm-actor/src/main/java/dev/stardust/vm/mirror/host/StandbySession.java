@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +31,7 @@ final class StandbySession {
     }
 
     /** Applies the primary's messages on the calling thread. It ends only with an exception. */
-    void run(MirrorContext context, Hello hello, CopyRecord record, CopyPaths paths, Runnable progress)
+    void run(MirrorContext context, Hello hello, CopyRecord record, CopyPaths paths, Consumer<MirrorMessage> applied)
             throws IOException {
         try (MachineDisk disk = context.files().open(paths, MachineDisk.Use.WRITE);
                 DiskCopy copy = new DiskCopy(paths, disk)) {
@@ -41,9 +42,7 @@ final class StandbySession {
             while (true) {
                 MirrorMessage message = connection.receive();
                 standby.apply(message);
-                if (!(message instanceof MirrorMessage.Flush)) {
-                    progress.run();
-                }
+                applied.accept(message);
             }
         } catch (UncheckedIOException e) {
             throw e.getCause();
