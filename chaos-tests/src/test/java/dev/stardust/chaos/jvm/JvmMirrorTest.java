@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MirrorEntry;
@@ -202,6 +203,9 @@ class JvmMirrorTest extends OnThreeHosts {
 
             flush.get();
             assertEquals(1, mirror().inSyncHosts().size());
+            user.type("node shutdown --timeout 2s")
+                    .refused(ErrorCode.TIMEOUT.exitCode(), "the last good copy of volume rows");
+            user.out("node ready node-1");
         } finally {
             Files.delete(records);
             Files.move(aside, records);
@@ -257,11 +261,38 @@ class JvmMirrorTest extends OnThreeHosts {
         Path standby = copyOn("node-3");
         assertNotEquals(-1, find("node-3", "first"));
 
+        user.out("volume update rows --min-copies 1");
+        user.out("start db");
+        user.type("volume update rows --durability local").refused(4, "Stop that VM first");
+        assertEquals(1, picture().volumes().get("rows").minCopies());
+        user.out("stop db");
         user.out("volume update rows --durability local");
         assertEquals("single", state());
         await("the standby copy is deleted", () -> Files.notExists(standby));
         user.out("start db");
         shell("db", "echo second >>/data/rows; sync");
+        assertEquals("first second", rows());
+    }
+
+    @Test
+    void aVmFailsOverOnceItHasAttachedItsNewlyReplicatedVolume() throws Exception {
+        user.out("volume create rows --size 16MiB --host node-2");
+        user.out(RUN + "db --restart always" + MOUNT);
+        shell("db", "echo first >/data/rows; sync");
+        user.out("volume update rows --durability replicated");
+        user.out("stop db");
+        awaitState("healthy");
+        String advice = user.of("db/explanation", "death");
+        for (String command : List.of("device rm db /data", "device add db --volume rows:/data")) {
+            assertTrue(advice.contains("'stardust " + command + "'"), advice);
+            user.out(command);
+        }
+        user.out("start db");
+        shell("db", "echo second >>/data/rows; sync");
+        user.awaitFailoverReady("db");
+
+        cluster.loseHost("node-2");
+        await("db has failed over", () -> !user.of("db", "host").equals("node-2"));
         assertEquals("first second", rows());
     }
 
@@ -281,6 +312,7 @@ class JvmMirrorTest extends OnThreeHosts {
 
         user.await("/vms/db", "host", "node-2");
         assertEquals("first\nmoved\n", shell("db", "cat /notes"));
+        assertTrue(user.of("db/explanation", "death").contains(". Disk 0 is degraded: "));
         user.out("reset db --forget");
         shell("db", "echo again >>/notes; sync");
         cluster.startNode("node-3");

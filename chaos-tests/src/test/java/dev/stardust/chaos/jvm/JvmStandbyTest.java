@@ -74,7 +74,9 @@ class JvmStandbyTest extends OnThreeHosts {
         Matcher sent = Pattern.compile("([0-9]+)[.0-9]* MiB").matcher(report);
         assertTrue(sent.find() && Integer.parseInt(sent.group(1)) >= DATA_MIB / 2, report);
         await("two standbys are left", () -> copies().size() == 3);
-        user.out("start db");
+        if (!live) {
+            user.out("start db");
+        }
         assertEquals("first\n", shell("db", "cat /data/rows"));
     }
 

@@ -410,6 +410,11 @@ public final class DeltaVolume implements Volume {
         unsynced = false;
     }
 
+    /** Starts to write all changed data to the host's disk, and waits only while that disk's queue is full. */
+    synchronized void startWriteback() throws IOException {
+        file.startWriteback(0, Long.MAX_VALUE);
+    }
+
     /**
      * Flushes, then removes blocks from the delta and frees their space. The base must already hold the same content
      * durably.

@@ -228,6 +228,11 @@ public final class MachineDisk implements Volume {
         }
     }
 
+    /** Starts to write the changes to the host's disk, so that a later {@link #flush} is short. Internal: not part of the supported API. */
+    public synchronized void startWriteback() throws IOException {
+        top.startWriteback();
+    }
+
     /** Creates the next layer in advance, so that {@link #freeze} is instant. */
     public synchronized void prepareFreeze() throws IOException {
         if (next == null) {

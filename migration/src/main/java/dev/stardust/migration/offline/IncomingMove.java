@@ -69,7 +69,9 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         validate(offer);
         offered = offer.parts();
         copies = host.data().followCopies(move, host.catalog().now(), offer.mibPerSecond());
-        host.data().requireSpace(offered, offer.copiedBlocks());
+        host.data()
+                .requireSpace(
+                        offered, Math.max(0, offer.copiedBlocks() - copies.receivedBytes() / DeltaVolume.BLOCK_BYTES));
         hold.takeIncoming(offer.records());
         fetch = host.data().newFetch(offer.mibPerSecond(), cancelled);
         StreamTransport transport = resources.add(host.streams().get());

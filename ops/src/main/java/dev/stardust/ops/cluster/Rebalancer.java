@@ -9,6 +9,7 @@ import dev.stardust.ops.resource.Upkeep.Shift;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.MigrationService;
 import dev.stardust.ops.vm.VmService;
+import dev.stardust.ops.volume.MirrorState;
 import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.actor.Reasons;
 import dev.stardust.scheduler.move.ChosenMove;
@@ -49,7 +50,7 @@ public record Rebalancer(
                     vm.host(),
                     reasons.where() + reasons.trouble(),
                     picture.vms().get(name).ruled().restartWords(),
-                    reasons.death(registry.voters().size(), Instant.now()),
+                    reasons.death(registry.voters().size(), Instant.now()) + MirrorState.ofDisks(picture, name),
                     reasons.balance(),
                     reasons.hosts());
         });

@@ -19,9 +19,11 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ShutdownEntry;
 import java.time.Duration;
@@ -124,7 +126,29 @@ public final class HostShutdown implements AutoCloseable {
                     ErrorCode.TIMEOUT,
                     "cannot stop VM " + String.join(", ", running().keySet()) + ": see 'stardust ps'");
         }
+        requireOtherCopies(Duration.ofNanos(Math.max(0, endNs - System.nanoTime())));
         return outcome(running, guests.asked(), killed, known);
+    }
+
+    /** Fails while another host is catching up with a disk's last good copy, so that a script does not reboot this host. */
+    private void requireOtherCopies(Duration time) {
+        CHECKS.within(time).await(() -> isCancelled() || lastCopies().isEmpty());
+        requireNotCancelled();
+        List<String> last = lastCopies();
+        if (!last.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.TIMEOUT,
+                    "no VM runs on this host, but it has the last good copy of " + String.join(", ", last)
+                            + ". Another host is catching up with it: run 'stardust node shutdown' again before you stop the node");
+        }
+    }
+
+    private List<String> lastCopies() {
+        Picture picture = catalog.now();
+        return StandbyPlan.catchingUpWith(picture, hostId).stream()
+                .filter(name -> !liveness.isCutOff() && !Mirrors.existsWithout(picture, name, hostId))
+                .map(DiskReplicas::describe)
+                .toList();
     }
 
     private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {

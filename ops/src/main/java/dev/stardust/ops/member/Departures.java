@@ -136,6 +136,7 @@ public record Departures(Member member) {
         Held lost = Held.on(picture, host).withoutCopies(picture, host);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "restart its node, or add --force to delete them with the host");
+            requireOtherCopies(picture, host);
             requireNoMigratingVmRuns(picture, host);
             requireOtherKeyHolder(
                     member.registry().now(),
@@ -179,6 +180,21 @@ public record Departures(Member member) {
         });
         write(forgetting(picture, host));
         return lost;
+    }
+
+    /** Rejects the removal of a standby that alone has the latest writes of another host's disk. */
+    static void requireOtherCopies(Picture picture, String host) {
+        List<String> only = Mirrors.on(picture, host).stream()
+                .filter(mirror -> mirror.getValue().inSyncHosts().contains(host)
+                        && !Held.hasOtherCopy(picture, mirror.getKey(), host))
+                .map(mirror -> DiskReplicas.describe(mirror.getKey()))
+                .toList();
+        if (!only.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot remove host " + picture.hostName(host) + ": only it has the latest writes of "
+                            + String.join(", ", only) + ". Restart its node, or add --force to accept the data loss");
+        }
     }
 
     /**

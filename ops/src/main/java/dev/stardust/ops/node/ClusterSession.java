@@ -218,11 +218,11 @@ final class ClusterSession implements AutoCloseable {
         return Optional.ofNullable(member);
     }
 
-    /** Returns the running member's catalog. Waits and fails like {@link #member}. */
     Optional<HostMirrors> mirrors() {
         return currentMember().map(Member::mirrors);
     }
 
+    /** Returns the running member's catalog. Waits and fails like {@link #member}. */
     Catalog catalog() {
         return member().catalog();
     }

@@ -2,6 +2,8 @@ package dev.stardust.ops.volume;
 
 import dev.stardust.ops.resource.Volumes.CopyState;
 import dev.stardust.scheduler.placement.StandbyPlan;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.MirrorEntry.Copy;
 import dev.stardust.vm.catalog.Mirrors;
@@ -9,8 +11,22 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Derives the state of a mirror's copies from the cluster state.  */
-record MirrorState(Picture picture, String name, MirrorEntry entry) {
+/** Derives the state of a mirror's copies from the cluster state. Internal: not part of the supported API. */
+public record MirrorState(Picture picture, String name, MirrorEntry entry) {
+    /** Returns a sentence about each replicated disk of a VM, other than its volumes. Each starts with a full stop. */
+    public static String ofDisks(Picture picture, String vm) {
+        StringBuilder text = new StringBuilder();
+        for (String name : picture.namesUnder(Kind.MIRRORS, DiskReplicas.prefixOf(vm))) {
+            if (Mirrors.usersOf(picture, name).contains(vm)) {
+                CopyState copies =
+                        new MirrorState(picture, name, picture.all(Kind.MIRRORS).get(name)).state();
+                text.append(". Disk %d is %s: %s"
+                        .formatted(DiskReplicas.parse(name).orElseThrow().number(), copies.state(), copies.reason()));
+            }
+        }
+        return text.toString();
+    }
+
     CopyState state() {
         if (!entry.isCurrent(Mirrors.era(picture))) {
             return entry.foundNoCopy(Mirrors.era(picture), picture.living())

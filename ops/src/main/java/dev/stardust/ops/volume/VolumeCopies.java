@@ -49,11 +49,7 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
 
     /** A replica is ordinary chunks, so it is complete when the cluster's chunk replication is. */
     private CopyState stateOfReplica() {
-        if (Mirrors.areEnabled(picture)) {
-            return new CopyState(
-                    "syncing",
-                    "its copies are in the chunk store, and move to standby hosts once its VM stops or restarts");
-        }
+
         if (picture.hosts().size() == 1) {
             return new CopyState("single", "the cluster has only one host");
         }
@@ -68,6 +64,11 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                 .map(picture::hostName)
                 .sorted()
                 .toList();
+        if (behind.isEmpty() && Mirrors.areEnabled(picture)) {
+            return new CopyState(
+                    "syncing",
+                    "its copies are in the chunk store, and move to standby hosts once its VM stops or restarts");
+        }
         return behind.isEmpty()
                 ? new CopyState(
                         "healthy",

@@ -2,6 +2,7 @@ package dev.stardust.ops.volume;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
@@ -26,6 +27,7 @@ record VolumeDurability(Catalog catalog, VolumeContents contents) {
             throw new ClusterException(ErrorCode.USAGE, "the minimum of copies must be 1 or 2, not " + minCopies);
         }
         boolean local = request.durability() != null && !VolumeService.isReplicated(request.durability());
+        VolumeEntry before = catalog.now().volumes().get(name);
         CompletionStage<Volume> recorded = catalog.change("updating volume " + name, picture -> {
             picture.requireLevel(HostEntry.MIRROR_LEVEL);
             VolumeEntry volume = VolumeRules.find(picture, name);
@@ -46,7 +48,7 @@ record VolumeDurability(Catalog catalog, VolumeContents contents) {
         });
         // The entry goes first, because the host would otherwise replicate the volume again.
         return local
-                ? recorded.thenCompose(done -> catalog.current()).thenCompose(now -> dropCopies(now, name))
+                ? recorded.thenCompose(done -> catalog.current()).thenCompose(now -> dropCopies(now, name, before))
                 : recorded;
     }
 
@@ -63,11 +65,26 @@ record VolumeDurability(Catalog catalog, VolumeContents contents) {
         }
     }
 
-    private CompletionStage<?> dropCopies(Picture picture, String name) {
+    /** A volume that keeps its copies also keeps its settings. */
+    private CompletionStage<Void> dropCopies(Picture picture, String name, VolumeEntry before) {
         VolumeEntry volume = VolumeRules.find(picture, name);
-        return DiskReplicas.exists(picture, name)
-                ? contents.send(picture, Verb.MAKE_LOCAL, name, volume, volume.origin())
-                        .thenAccept(done -> done.reply().orThrow())
-                : CompletableFuture.completedStage(null);
+        if (!DiskReplicas.exists(picture, name)) {
+            return CompletableFuture.completedStage(null);
+        }
+        return CompletableFuture.completedStage(volume)
+                .thenCompose(local -> contents.send(picture, Verb.MAKE_LOCAL, name, local, local.origin()))
+                .thenAccept(done -> done.reply().orThrow())
+                .exceptionallyCompose(
+                        failure -> catalog.change("restoring volume " + name, now -> restore(now, name, before))
+                                .thenCompose(restored -> CompletableFuture.failedStage(failure)));
+    }
+
+    private Change<Volume> restore(Picture picture, String name, VolumeEntry before) {
+        return before != null && DiskReplicas.exists(picture, name)
+                ? contents.put(
+                        picture,
+                        name,
+                        VolumeRules.find(picture, name).withDurability(before.replicated() != null, before.minCopies()))
+                : new Change<>(List.of(), List.of(), null);
     }
 }

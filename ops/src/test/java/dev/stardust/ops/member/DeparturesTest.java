@@ -11,10 +11,14 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.catalog.MirrorEntry.State;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -37,6 +41,24 @@ class DeparturesTest {
                 .state();
         assertThrows(ClusterException.class, () -> Departures.requireOtherKeyHolder(one, "a", "alpha", ""));
         Departures.requireOtherKeyHolder(one, "c", "gamma", "");
+    }
+
+    @Test
+    void rejectsRemovingAStandbyThatAloneHasTheLatestWrites() {
+        HostEntry host = new HostEntry("beta", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2);
+        List<Copy> copies = List.of(new Copy("1", "a", State.STALE), new Copy("2", "b", State.IN_SYNC));
+        List<Op> ops = List.of(
+                Kind.HOSTS.put("a", host),
+                Kind.HOSTS.put("b", host),
+                Kind.VOLUMES.put("rows", new VolumeEntry("a", 64)),
+                Kind.MIRRORS.put("rows", MirrorEntry.of(0, 1, "2", "b").with(2, copies, null)));
+        Picture picture = Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
+
+        ClusterException refusal =
+                assertThrows(ClusterException.class, () -> Departures.requireOtherCopies(picture, "b"));
+        assertTrue(refusal.getMessage().contains("the latest writes of volume rows"), refusal::getMessage);
+        Departures.requireOtherCopies(picture, "a");
     }
 
     @Test

@@ -63,6 +63,20 @@ class VolumeCopiesTest {
         write(Kind.ALIVE.delete("b"));
         copied(Set.of("b", "c"), "a");
         assertEquals("replicated degraded", shown());
+
+        for (String host : RING.members().keySet()) {
+            write(Kind.HOSTS.put(
+                    host,
+                    new HostEntry(
+                            host,
+                            HostAddress.ofPortBase("127.0.0.1", 7700),
+                            1024,
+                            2,
+                            null,
+                            false,
+                            HostEntry.MIRROR_LEVEL)));
+        }
+        assertEquals("replicated degraded", shown());
     }
 
     private void copied(Set<String> away, String... hosts) {

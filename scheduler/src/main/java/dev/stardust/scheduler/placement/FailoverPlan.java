@@ -180,8 +180,11 @@ public final class FailoverPlan {
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
     }
 
-    /** A volume that has become replicated since the VM's creation is newer than the VM's snapshots too. */
-    private static VmEntry withReplicatedMounts(Picture picture, VmEntry entry) {
+    /**
+     * Marks the volumes that have become replicated since the VM attached them, which are newer than its snapshots too.
+     * Internal: not part of the supported API.
+     */
+    public static VmEntry withReplicatedMounts(Picture picture, VmEntry entry) {
         List<VolumeMount> mounts = entry.spec().extras().volumes().stream()
                 .map(mount -> !mount.readOnly()
                                 && picture.find(Kind.MIRRORS, mount.name()).isPresent()

@@ -85,9 +85,9 @@ public final class ChunkBaseSaver implements BaseSaver {
                 services.mirrors().map(all -> new VmMirrors(all, vm.spec())).filter(VmMirrors::isAwayFromHome);
         // The snapshot must begin on the caller's thread, so a disk that is still on its way is refused.
         if (mirrors.isPresent()) {
-            return CompletableFuture.completedStage(
-                    Saved.failed(
-                            "its replicated disks are still being copied to this host: see 'stardust volume ls', and try again"));
+            return CompletableFuture.completedStage(Saved.failed(
+                    "its replicated disks are still being copied to this host: try again when 'stardust explain "
+                            + vm.name() + "' and 'stardust volume ls' show them as healthy"));
         }
         return snapshotter.saveDisks(vm.spec(), how).thenApply(snapshot -> saved(null, snapshot));
     }

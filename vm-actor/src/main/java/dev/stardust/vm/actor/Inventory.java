@@ -208,7 +208,8 @@ public final class Inventory {
     private static VolumeEntry reclaimed(
             String self, VolumeMount mount, Picture picture, Set<String> heldByContainers) {
         VolumeEntry known = picture.volumes().get(mount.name());
-        return new VolumeEntry(self, mount.sizeMib(), mount.content(), null, known == null ? null : known.replicated())
+        return new VolumeEntry(self, mount.sizeMib(), mount.content())
+                .withDurability(known != null && known.replicated() != null, known == null ? null : known.minCopies())
                 .withMountable(heldByContainers.contains(mount.name()) && (known == null || known.mountable() != null));
     }
 

@@ -39,7 +39,7 @@ final class MirroredDisk implements Replication {
     /** Smaller messages let the standbys write while the next part is on its way. */
     private static final int WRITE_BYTES = RegionLayout.STANDARD.messageBytes() / 4;
 
-    /** Fifty VMs share a worker's heap, which must not fill while the node is frozen. */
+    /** The worker's heap is small, and must not fill while the node is frozen. */
     private static final long MAX_QUEUED_BYTES = WRITE_BYTES;
 
     private static final long QUEUE_PAUSE_NS = 50_000;

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** A real copy of a mirror: a {@link MachineDisk} with its {@link DirtyRegionFile}. */
 public final class DiskCopy implements MirrorDisk, AutoCloseable {
@@ -19,10 +20,15 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
     private static final int BLOCK_BYTES = DeltaVolume.BLOCK_BYTES;
     private static final byte[] ZEROS = new byte[BLOCK_BYTES];
 
+    /** A standby whose sync takes seconds is dropped, so unsynced writes must not pile up in the page cache. */
+    private static final long WRITEBACK_BYTES = 4 << 20;
+
     private final CopyPaths paths;
     private final MachineDisk disk;
     private final DirtyRegionFile dirty;
     private final NativeBuffer scratch = new NativeBuffer(2 * LAYOUT.pieceBytes());
+
+    private final AtomicLong cachedBytes = new AtomicLong();
 
     /** The disk stays the caller's. */
     public DiskCopy(CopyPaths paths, MachineDisk disk) throws IOException {
@@ -118,6 +124,10 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
             scratch.buffer().put(0, data, at, count);
             disk.write(offset + at, scratch.address(), count);
         }
+        if (cachedBytes.addAndGet(to - from) >= WRITEBACK_BYTES) {
+            cachedBytes.set(0);
+            disk.startWriteback();
+        }
     }
 
     /** What a repair does to a block. */
@@ -160,6 +170,7 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
 
     @Override
     public void sync() throws IOException {
+        cachedBytes.set(0);
         disk.flush();
     }
 

@@ -1,5 +1,5 @@
 /**
- * Stores the named volumes of a host, which outlive VMs, and replicates them to the cluster's chunk store.
+ * Stores the named volumes of a host, which outlive VMs, and starts their replication.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -31,7 +31,8 @@ final class VolumeUpdateCommand extends ResultCommand<Volumes.Volume> {
     @Option(
             names = "--min-copies",
             paramLabel = "1|2",
-            description = "Block flushes while fewer hosts have the volume in sync (default: unchanged, at first 2).")
+            description =
+                    "Block flushes while fewer hosts have the volume in sync (default: unchanged; a new volume has 2).")
     private Integer minCopies;
 
     @Override
@@ -43,5 +44,11 @@ final class VolumeUpdateCommand extends ResultCommand<Volumes.Volume> {
     protected void show(PrintWriter out, Volumes.Volume updated) {
         out.println(updated.name() + " is " + updated.durability() + ": "
                 + updated.copies().reason());
+        if ("replicated".equals(durability)) {
+            updated.vms()
+                    .forEach(vm -> out.println("VM " + vm
+                            + " may have to attach the volume again before it can fail over: see 'stardust explain "
+                            + vm + "'"));
+        }
     }
 }

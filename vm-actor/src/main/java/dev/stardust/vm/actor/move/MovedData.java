@@ -221,7 +221,7 @@ public final class MovedData {
 
     /** See {@link MovingDisks#followCopies}. */
     public CopyTransfer followCopies(OfflineMove move, Picture picture, int mibPerSecond) {
-        return disks.followCopies(move.mirrors(picture), move.target(), mibPerSecond);
+        return disks.followCopies(move.copies() ? move.volumes() : move.mirrors(picture), move.target(), mibPerSecond);
     }
 
     /**

@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /** Compares a host's own copies with a mirror's entry. Has no side effects. */
 public final class CopyDuty {
-    /** What becomes of a copy. */
+    /** Whether a copy is kept, saved as a snapshot, or deleted. */
     public enum Fate {
         KEEP,
         DELETE,

@@ -404,6 +404,11 @@ public final class MirrorPrimary {
         }
     }
 
+    /** Counts the standbys that get the source's writes. */
+    public long writtenStandbys() {
+        return followers.all().stream().filter(Follower::getsWrites).count();
+    }
+
     /** Returns how far the reconciliation of the standby on a connection is; empty before it has begun. */
     public Optional<CopyProgress> progressOf(int link) {
         return followers.onLink(link).filter(Follower::getsWrites).map(follower -> follower.comparison.progress());

@@ -49,8 +49,11 @@ public final class CopyTransfer {
         return waitNs;
     }
 
+    /** Ignores a copy that was complete before the move. */
     void report(String mirror, CopyProgress progress) {
-        byMirror.put(mirror, progress);
+        if (progress.doneBytes() < progress.totalBytes() || byMirror.containsKey(mirror)) {
+            byMirror.put(mirror, progress);
+        }
     }
 
     void received(long bytes) {

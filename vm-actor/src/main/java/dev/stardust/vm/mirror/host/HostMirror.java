@@ -58,6 +58,9 @@ final class HostMirror {
     /** Counts the messages and chunk batches that have arrived for this host's standby copy. */
     private final AtomicLong progress = new AtomicLong();
 
+    /** The bytes that have filled this host's latest new copy, as far as this process has seen them. */
+    private final AtomicLong filledBytes = new AtomicLong();
+
     private volatile String problem;
 
     /** @param started whether the background work may begin */
@@ -123,7 +126,15 @@ final class HostMirror {
                 && context.records().of(name).isEmpty();
     }
 
+    /** The copy on a move's target starts to fill at the reservation, which is before this call. */
     void follow(CopyTransfer transfer) {
+        context.catalog()
+                .now()
+                .find(Kind.MIRRORS, name)
+                .flatMap(entry -> entry.copyOn(context.self()))
+                .filter(own -> own.state() == MirrorEntry.State.NEW
+                        && context.records().find(name, own.id()).isPresent())
+                .ifPresent(own -> transfer.received(filledBytes.get()));
         role.traffic.follow(transfer);
     }
 
@@ -340,6 +351,9 @@ final class HostMirror {
         } finally {
             lock.unlock();
         }
+        if (copy.record().content() == CopyRecord.Content.BLANK) {
+            filledBytes.set(0);
+        }
         try {
             session.run(context, hello, copy.record(), copy.paths(), this::applied);
         } finally {
@@ -352,6 +366,7 @@ final class HostMirror {
             progress.incrementAndGet();
         }
         if (message instanceof MirrorMessage.Repair repair) {
+            filledBytes.addAndGet(repair.data().length);
             role.traffic.to(context.self()).ifPresent(move -> move.received(repair.data().length));
         }
     }

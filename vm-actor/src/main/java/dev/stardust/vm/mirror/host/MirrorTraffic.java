@@ -2,7 +2,9 @@ package dev.stardust.vm.mirror.host;
 
 import dev.stardust.cluster.stream.BandwidthBudget;
 import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.Picture;
 import java.io.InterruptedIOException;
+import java.util.List;
 import java.util.Optional;
 
 /** Keeps the traffic of one mirror within the host's bandwidth budget, and within the limit of a move. Thread-safe. */
@@ -10,7 +12,7 @@ final class MirrorTraffic {
     private final String name;
     private final MirrorContext context;
 
-    /** That of the latest move, which may have ended. */
+    /** The transfer of the latest move, which may have ended. */
     private volatile CopyTransfer transfer;
 
     MirrorTraffic(String name, MirrorContext context) {
@@ -47,16 +49,13 @@ final class MirrorTraffic {
         }
     }
 
-    /**
-     * Waits until a repair may be sent to a host.
-     *
-     * @param urgent whether the guest's flushes wait for that copy, so that the limit of a move does not apply
-     */
-    void awaitRepair(String host, int bytes, boolean urgent) throws InterruptedIOException {
-        Optional<CopyTransfer> move = urgent ? Optional.empty() : to(host);
-        if (move.isPresent()) {
+    /** Waits until these bytes are within the limit of a move to a host. A copy that flushes wait for has no limit. */
+    void awaitMove(String host, long bytes) throws InterruptedIOException {
+        Optional<CopyTransfer> move = to(host);
+        Picture picture = context.catalog().now();
+        List<String> good = Mirrors.survivors(picture, name);
+        if (move.isPresent() && !good.contains(host) && good.size() >= Mirrors.minCopies(picture, name)) {
             move.get().await(bytes);
         }
-        awaitBudget(bytes);
     }
 }

@@ -26,7 +26,6 @@ import java.io.InterruptedIOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -117,7 +116,7 @@ final class PrimarySession implements MirrorPrimary.Effects {
         while (true) {
             MirrorMessage message = source.receive();
             if (message instanceof Write write) {
-                traffic.awaitBudget((long) write.data().length * connections());
+                traffic.awaitBudget((long) write.data().length * writtenStandbys());
             }
             synchronized (this) {
                 if (closed || !core.fromSource(message)) {
@@ -130,8 +129,8 @@ final class PrimarySession implements MirrorPrimary.Effects {
         }
     }
 
-    private synchronized int connections() {
-        return links.size();
+    private synchronized long writtenStandbys() {
+        return core.writtenStandbys();
     }
 
     private void recordFailure() {
@@ -200,9 +199,10 @@ final class PrimarySession implements MirrorPrimary.Effects {
 
     /** The request waits, and not the repair, behind which the guest's writes would queue. */
     private void fetchWithinLimits(Fetch fetch, String host) {
-        List<String> inSync = entry.inSyncHosts();
+
         try {
-            traffic.awaitRepair(host, fetch.length(), inSync.contains(host) || inSync.size() < entry.minCopies());
+            traffic.awaitMove(host, fetch.length());
+            traffic.awaitBudget(fetch.length());
             source.send(fetch);
         } catch (InterruptedIOException e) {
             stop();

@@ -94,7 +94,7 @@ final class StandbyPreparation {
         if (move.isPresent()) {
             move.get().report(name, soFar);
             move.get().received(bytes);
-            move.get().await(bytes);
+            traffic.awaitMove(context.self(), bytes);
         }
     }
 
