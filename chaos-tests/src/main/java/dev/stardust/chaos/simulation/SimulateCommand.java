@@ -32,6 +32,20 @@ public final class SimulateCommand implements Callable<Integer> {
     @Option(names = "--first", paramLabel = "SEED", description = "Start with this seed (default: 1).")
     private long first = 1;
 
+    enum Part {
+        CLUSTER,
+        BUCKETS,
+        ZONES,
+        MIRRORS
+    }
+
+    @Option(
+            names = "--parts",
+            paramLabel = "PART",
+            split = ",",
+            description = "Run only these parts, separated by commas: cluster, buckets, zones, mirrors (default: all).")
+    private List<Part> parts = List.of(Part.values());
+
     /** The first run, among seeds 1 to 1000, that detects the bug. */
     public static Optional<SimulationRun> finds(Bug bug) {
         return LongStream.rangeClosed(1, 1_000)
@@ -45,6 +59,20 @@ public final class SimulateCommand implements Callable<Integer> {
         if (seeds < 1) {
             throw new ToolException(ToolException.USAGE, "--seeds must be at least 1, not " + seeds);
         }
+        boolean passed = true;
+        for (Part part : parts) {
+            passed &= switch (part) {
+                case CLUSTER -> simulateCluster();
+                case BUCKETS -> simulateBuckets();
+                case ZONES -> simulateZones();
+                case MIRRORS -> simulateMirrors();
+            };
+        }
+        return passed ? 0 : ToolException.INTERNAL;
+    }
+
+    /** Returns whether no history violated an invariant of failover or of the ring, and all injected bugs were detected. */
+    private boolean simulateCluster() {
         long beganNs = System.nanoTime();
         List<SimulationRun> all = LongStream.range(first, first + seeds)
                 .parallel()
@@ -64,9 +92,7 @@ public final class SimulateCommand implements Callable<Integer> {
                 all.stream().mapToLong(SimulationRun::copies).sum(),
                 TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs),
                 broken.size());
-        boolean found = simulateBuckets();
-        found &= simulateZones();
-        found &= simulateMirrors();
+        boolean found = true;
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<SimulationRun> shown = finds(bug);
             found &= shown.isPresent();
@@ -74,7 +100,7 @@ public final class SimulateCommand implements Callable<Integer> {
                     + shown.map(history -> "detected with seed " + history.seed() + ", " + history.breach())
                             .orElse("NOT FOUND"));
         }
-        return broken.isEmpty() && found ? 0 : ToolException.INTERNAL;
+        return broken.isEmpty() && found;
     }
 
     /** Returns whether every history survived the loss of a zone, and all injected flaws were detected. */

@@ -61,8 +61,8 @@ final class KvmCluster implements AutoCloseable {
         FAULTY_VMM(LIMIT.multipliedBy(2), LabQemu.DEBIAN_13),
         /** Two nodes. With three, their requests to each other time out. */
         PAIR_WITH_TLS(LIMIT.multipliedBy(3), LabQemu.INSTALLED),
-        /** Like {@link #PAIR_WITH_TLS}, with an image of PostgreSQL. */
-        DATABASE(LIMIT.multipliedBy(3), LabQemu.INSTALLED);
+        /** Like {@link #PAIR_WITH_TLS}, with an image of PostgreSQL, whose interrupts make a guest hang on QEMU 7.2. */
+        DATABASE(LIMIT.multipliedBy(2), LabQemu.DEBIAN_13);
 
         private final Duration limit;
         private final LabQemu qemu;
@@ -178,7 +178,8 @@ final class KvmCluster implements AutoCloseable {
         }
         List<String> java = new ArrayList<>(NodeProcess.builder(arguments).command());
         // The self-test takes minutes here, so only the steps that check it run it.
-        boolean selfTest = layout.qemu == LabQemu.DEBIAN_13 && node.name().equals(FIRST);
+        boolean selfTest = (layout == Layout.AVX || layout == Layout.FAULTY_VMM)
+                && node.name().equals(FIRST);
         java.add(1, "-Dstardust.selftest.limit.s=" + (selfTest ? LIMIT.toSeconds() : 0));
         if (layout == Layout.FAULTY_VMM) {
             int classPath = java.indexOf("-cp") + 1;

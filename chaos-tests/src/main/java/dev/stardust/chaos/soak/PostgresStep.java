@@ -51,8 +51,8 @@ final class PostgresStep {
         cluster.await("the volume is healthy", () -> cluster.cli("volume ls").contains("healthy"));
         String host = host();
         long worker = cluster.inspect(VM).path("workerPid").asLong();
-        cluster.lab().shell("kill -9 " + worker);
         cluster.killNode(host);
+        cluster.lab().shell("kill -9 " + worker);
         long acknowledged = LedgerGuest.committed(log(host));
         require(acknowledged > 0, "the log on " + host + " shows no commit");
         cluster.lab().shell("cd /lab/%s && rm -r volumes/%s vms/%s/serial.log".formatted(host, VM, VM));

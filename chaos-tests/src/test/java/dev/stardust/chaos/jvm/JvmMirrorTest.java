@@ -12,6 +12,7 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.DirtyRegionFile;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
@@ -275,19 +276,14 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
-    void aVmFailsOverOnceItHasAttachedItsNewlyReplicatedVolume() throws Exception {
+    void aVmFailsOverOnceItHasRestartedWithItsNewlyReplicatedVolume() throws Exception {
         user.out("volume create rows --size 16MiB --host node-2");
         user.out(RUN + "db --restart always" + MOUNT);
         shell("db", "echo first >/data/rows; sync");
         user.out("volume update rows --durability replicated");
-        user.out("stop db");
-        awaitState("healthy");
-        String advice = user.of("db/explanation", "death");
-        for (String command : List.of("device rm db /data", "device add db --volume rows:/data")) {
-            assertTrue(advice.contains("'stardust " + command + "'"), advice);
-            user.out(command);
-        }
-        user.out("start db");
+        assertTrue(user.of("db/explanation", "death").startsWith("it does not fail over"));
+        user.out("restart db");
+        user.out("update db --memory 192MiB");
         shell("db", "echo second >>/data/rows; sync");
         user.awaitFailoverReady("db");
 
@@ -337,6 +333,32 @@ class JvmMirrorTest extends OnThreeHosts {
         shell("db", "echo second >>/data/rows; sync");
         assertEquals("first second", rows());
         assertNotEquals(lost, mirror().primary());
+    }
+
+    @Test
+    void aCopyWhoseSyncHasFailedUnreportedIsReplacedBeforeTheNextStart() throws Exception {
+        runOn("node-2", "");
+        user.out("stop db");
+        String failed = mirror().primary();
+        Files.createFile(CopyPaths.in(copyOn("node-2")).failure());
+
+        user.out("start db");
+        assertEquals("first", rows());
+        awaitState("healthy");
+        assertTrue(mirror().copy(failed).isEmpty());
+        assertFalse(CopyPaths.in(copyOn("node-2")).hasFailed());
+    }
+
+    @Test
+    void anEmptyVolumeSurvivesItsHost() throws Exception {
+        user.out("volume create rows --durability replicated --size 16MiB --host node-2");
+        awaitState("healthy");
+        cluster.loseHost("node-2");
+        await(
+                "a standby has the volume",
+                () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
+        user.out(RUN + "db" + MOUNT);
+        shell("db", "echo first >/data/rows; sync");
     }
 
     @Test

@@ -4,6 +4,8 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
@@ -57,6 +59,10 @@ abstract class OnThreeHosts {
         for (Member host : cluster.members()) {
             user.out("node ready " + host.name());
         }
+        await("the hosts have saved what their VMs left behind", () -> Picture.of(
+                        cluster.registry("node-1").now())
+                .all(Kind.LEFT_BEHIND)
+                .isEmpty());
         removeAll("deployment ls -q", "deployment rm --force ");
         removeAll("ps -a -q", "rm --force ");
         removeAll("volume ls -q", "volume rm ");

@@ -19,7 +19,6 @@ import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -94,7 +93,7 @@ public record ClusterStatus(
 
     private static List<Nodes.Loss> losses(Picture picture, List<String> voters) {
         boolean hasZones = !HostLabels.zones(picture).byHost().isEmpty();
-        boolean protects = picture.vms().values().stream().anyMatch(VmEntry::failsOver);
+        boolean protects = picture.vms().values().stream().anyMatch(picture::failsOver);
         return Stream.of(LossPlan.Scope.values())
                 .filter(scope -> hasZones || scope == LossPlan.Scope.HOST)
                 .map(scope -> loss(

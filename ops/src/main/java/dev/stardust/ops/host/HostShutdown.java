@@ -168,7 +168,8 @@ public final class HostShutdown implements AutoCloseable {
                         .sorted()
                         .filter(vm -> failovers
                                 && picture.isOn(vm, hostId)
-                                && FailoverPlan.losesNothing(picture.vms().get(vm)))
+                                && FailoverPlan.losesNothing(Mirrors.withMirroredMounts(
+                                        picture, picture.vms().get(vm))))
                         .toList());
     }
 

@@ -12,6 +12,7 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Mirrors;
@@ -273,11 +274,19 @@ record StateEntries(Map<String, String> values, long revision) {
         Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         // A host may have a newer volume of the same name, whose directory must not count as a leftover.
+        // A VM may have written to an unused mirror since the backup, and only its host would know.
         Picture picture = picture();
         picture.volumes()
                 .forEach((name, volume) -> next.put(
                         Kind.VOLUMES.key(name),
-                        Kind.VOLUMES.write(volume.withId(null).withCopyOn(hostOfUsedCopy(picture, name)))));
+                        Kind.VOLUMES.write(volume.withId(null)
+                                .withCopyOn(hostOfUsedCopy(picture, name))
+                                .withMountable(volume.mountable() != null
+                                        && (!old
+                                                || hosts.contains(volume.host())
+                                                || picture.find(Kind.MIRRORS, name)
+                                                        .isEmpty()
+                                                || !picture.usersOf(name).isEmpty())))));
         // The copies of each mirror must report before any is promoted, because the entries may be out of date.
         String eraKey = Kind.SETTINGS.key(Mirrors.ERA);
         long era = next.containsKey(eraKey) ? Mirrors.era(picture) : 0;
@@ -334,6 +343,11 @@ record StateEntries(Map<String, String> values, long revision) {
                                         .flatMap(mirror -> mirror.inSyncHosts().stream())
                                         .noneMatch(hosts::contains))
                         .toList(),
-                List.copyOf(picture.all(Kind.TOKENS).keySet()));
+                List.copyOf(picture.all(Kind.TOKENS).keySet()),
+                picture.all(Kind.MIRRORS).entrySet().stream()
+                        .filter(mirror ->
+                                mirror.getValue().inSyncHosts().stream().noneMatch(hosts::contains))
+                        .map(mirror -> DiskReplicas.describe(mirror.getKey()))
+                        .toList());
     }
 }

@@ -277,6 +277,7 @@ public final class Clusters {
      * @param vms the VMs on those hosts
      * @param volumes the volumes on those hosts that are not replicated
      * @param tokens the named tokens that are valid afterwards
+     * @param outdated the replicated volumes and disks whose latest writes are only on unreachable hosts
      */
     public record Recovery(
             String from,
@@ -284,7 +285,19 @@ public final class Clusters {
             List<String> away,
             List<String> vms,
             List<String> volumes,
-            List<String> tokens) {
+            List<String> tokens,
+            List<String> outdated) {
+        /** Creates the result for a cluster whose reachable hosts have all replicated writes. */
+        public Recovery(
+                String from,
+                List<String> hosts,
+                List<String> away,
+                List<String> vms,
+                List<String> volumes,
+                List<String> tokens) {
+            this(from, hosts, away, vms, volumes, tokens, List.of());
+        }
+
         /** Creates the result for a cluster without named tokens. */
         public Recovery(String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {
             this(from, hosts, away, vms, volumes, List.of());

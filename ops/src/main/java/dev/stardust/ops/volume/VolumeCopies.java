@@ -29,7 +29,8 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
 
     CopyState state() {
         String host = picture.hostName(volume.host());
-        if (durability().equals(LOCAL)) {
+        if (durability().equals(LOCAL)
+                || (!DiskReplicas.exists(picture, name) && !picture.living().contains(volume.host()))) {
             return picture.living().contains(volume.host())
                     ? new CopyState("single", "the only copy is on host " + host)
                     : new CopyState(

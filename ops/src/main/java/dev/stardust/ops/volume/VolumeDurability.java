@@ -61,7 +61,7 @@ record VolumeDurability(Catalog catalog, VolumeContents contents) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot make volume " + name + " local: VM " + String.join(", ", users)
-                            + " mounts it as replicated. Detach the volume with 'stardust device rm', or remove the VM");
+                            + " relies on its copies. Detach the volume with 'stardust device rm', or remove the VM");
         }
     }
 

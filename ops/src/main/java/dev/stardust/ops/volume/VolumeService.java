@@ -17,6 +17,7 @@ import dev.stardust.vm.actor.VolumeOrder.Verb;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.VolumeMount;
@@ -24,6 +25,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** Lists, creates, snapshots, resizes and removes named volumes. Each volume is on one host, which the cluster state records. */
@@ -64,9 +66,18 @@ public record VolumeService(
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : VolumeRules.sizeMib(request.size());
         boolean replicated = isReplicated(request.durability());
         Identity identity = this.identity.get();
+        Function<Picture, String> hostIn =
+                picture -> request.host() == null ? identity.hostId() : picture.hostNamed(request.host());
+        if (replicated && Mirrors.areEnabled(catalog.get().now())) {
+            // Only a volume that has files gets copies, and without them it would depend on its host.
+            return catalog.get()
+                    .current()
+                    .thenCompose(picture -> contents.create(
+                            picture, name, new VolumeEntry(hostIn.apply(picture), sizeMib, null, null, true, true)));
+        }
         return catalog.get().change("creating volume " + name, picture -> {
             VolumeRules.requireNew(picture, name);
-            String host = request.host() == null ? identity.hostId() : picture.hostNamed(request.host());
+            String host = hostIn.apply(picture);
             VolumeRules.requireTakesVolumes(picture, host);
             if (replicated) {
                 picture.requireLevel(

@@ -16,6 +16,9 @@ import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.catalog.MirrorEntry.State;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -63,6 +66,28 @@ class StateEntriesTest {
         assertEquals(
                 Map.of("images/a", "old", "vms/web", "new", "replicas/db", "new"),
                 read(VERSION_1).withVmsOf(living).values());
+    }
+
+    @Test
+    void aRecoveryNamesTheMirrorsThatLoseWritesAndARestoreDistrustsAnUnusedOne() {
+        List<Copy> copies = List.of(new Copy("1", "a", State.IN_SYNC), new Copy("2", "b", State.STALE));
+        StateEntries entries = new StateEntries(
+                Map.of(
+                        Kind.VOLUMES.key("rows"), Kind.VOLUMES.write(new VolumeEntry("a", 64).withMountable(true)),
+                        Kind.MIRRORS.key("rows"),
+                                Kind.MIRRORS.write(
+                                        MirrorEntry.of(0, 1, "1", "a").with(1, copies, null))),
+                7);
+        assertEquals(List.of("volume rows"), entries.outcome("b", Set.of("b")).outdated());
+        assertEquals(List.of(), entries.outcome("a", Set.of("a")).outdated());
+
+        for (boolean fromBackup : List.of(false, true)) {
+            RegistryState state = RegistryState.EMPTY;
+            for (List<Op> part : entries.forNewRegistry(Set.of("b"), fromBackup)) {
+                state = after(state, part);
+            }
+            assertEquals(fromBackup, Picture.of(state).volumes().get("rows").mountable() == null);
+        }
     }
 
     @Test

@@ -7,6 +7,7 @@ import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
@@ -79,7 +80,7 @@ public record Reasons(Picture picture, String name) {
         boolean guarded = picture.find(Kind.GUARDS, name)
                 .filter(guard -> guard.place().equals(place()))
                 .isPresent();
-        return waits.or(() -> attachedAsLocal().or(() -> vm().boundBy()))
+        return waits.or(() -> Mirrors.withMirroredMounts(picture, vm()).boundBy())
                 .or(() -> Optional.of("it is stopped, or has only just started").filter(why -> !guarded))
                 .or(() -> FailoverPlan.obstacle(picture, name, now))
                 .or(() -> Optional.of(
@@ -91,20 +92,6 @@ public record Reasons(Picture picture, String name) {
                 .or(() -> Optional.of("no other host can take it right now").filter(why -> !hasFailoverTarget()))
                 .map(why -> "it does not fail over: " + why)
                 .orElse("it restarts on another host, from " + FailoverPlan.source(picture, vm()));
-    }
-
-    /** A VM's mounts are fixed when they are attached, so a volume that is replicated later still binds it to its host. */
-    private Optional<String> attachedAsLocal() {
-        VmEntry attachedAgain = FailoverPlan.withReplicatedMounts(picture, vm());
-        return attachedAgain.spec().extras().volumes().stream()
-                .filter(mount -> !vm().failsOver()
-                        && attachedAgain.failsOver()
-                        && !vm().spec().extras().volumes().contains(mount))
-                .findFirst()
-                .map(mount -> "its volume " + mount.name()
-                        + " was attached before it was replicated. Stop the VM, run 'stardust device rm " + name + " "
-                        + mount.path() + "' and 'stardust device add " + name + " --volume " + mount.name() + ":"
-                        + mount.path() + "', and start the VM");
     }
 
     /** Returns whether rebalancing may migrate the VM. */

@@ -300,7 +300,7 @@ final class RolloutRequests {
         private CompletionStage<VmReply> unanswered(Picture asked, Throwable failure) {
             boolean hostGone = Causes.of(failure) instanceof HostWatch.HostGone;
             // A dead host is unreachable for a while before its lease ends.
-            if (hostGone || (!repeated && asked.vms().get(step.vm()).failsOver())) {
+            if (hostGone || (!repeated && asked.failsOver(asked.vms().get(step.vm())))) {
                 repeat();
             }
             return retry(() -> CompletableFuture.failedStage(failure));

@@ -109,7 +109,7 @@ public final class Caretaker implements AutoCloseable {
         boolean any = picture.placements().entrySet().stream()
                 .anyMatch(placed -> placed.getValue().host().equals(host)
                         && picture.find(Kind.VMS, placed.getKey())
-                                .filter(VmEntry::failsOver)
+                                .filter(picture::failsOver)
                                 .isPresent());
         settled = any || !suspects.isEmpty() || !leftBehind(picture).isEmpty() ? null : picture;
     }

@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -133,7 +134,10 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     }
 
     private boolean isGuarded(VmRecord vm) {
-        return fence != null && entry(vm).filter(VmEntry::failsOver).isPresent();
+        return fence != null
+                && entry(vm)
+                        .filter(entry -> Mirrors.needsFence(catalog.now(), entry))
+                        .isPresent();
     }
 
     @Override

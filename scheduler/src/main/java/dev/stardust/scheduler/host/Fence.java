@@ -64,7 +64,9 @@ public final class Fence implements AutoCloseable {
                 "updating the failover fence",
                 () -> update(nowNs() > disarmedUntilNs
                         && voters.getAsInt() >= LEAST_VOTERS
-                        && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
+                        && catalog.now().vms().values().stream()
+                                .anyMatch(vm ->
+                                        vm.rules() != null && catalog.now().failsOver(vm))));
     }
 
     /** Records that the host's lease is valid until at least {@code untilNs}. */

@@ -100,6 +100,7 @@ public final class FailoverPlan {
                 && (shutdown == null
                         || (!shutdown.sleeping().contains(vm)
                                 && picture.find(Kind.VMS, vm)
+                                        .map(entry -> Mirrors.withMirroredMounts(picture, entry))
                                         .filter(FailoverPlan::losesNothing)
                                         .isPresent()));
     }
@@ -139,7 +140,7 @@ public final class FailoverPlan {
 
     /** Returns a step with the entry to start on another host. The entry is null if the VM cannot fail over. */
     private static Step restartStep(Picture picture, String vm, Placement from, Instant now) {
-        VmEntry entry = withReplicatedMounts(picture, picture.vms().get(vm));
+        VmEntry entry = Mirrors.withMirroredMounts(picture, picture.vms().get(vm));
         // The handover cancels the move of a stopped VM.
         boolean migrates = !picture.isRelocating(vm)
                 && picture.goingTo(vm).filter(picture.living()::contains).isPresent();
@@ -178,22 +179,6 @@ public final class FailoverPlan {
                 "",
                 entry.back(onReplicas(resizedLike(kept.back(latest), entry.spec()), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
-    }
-
-    /**
-     * Marks the volumes that have become replicated since the VM attached them, which are newer than its snapshots too.
-     * Internal: not part of the supported API.
-     */
-    public static VmEntry withReplicatedMounts(Picture picture, VmEntry entry) {
-        List<VolumeMount> mounts = entry.spec().extras().volumes().stream()
-                .map(mount -> !mount.readOnly()
-                                && picture.find(Kind.MIRRORS, mount.name()).isPresent()
-                        ? mount.withReplicas()
-                        : mount)
-                .toList();
-        return mounts.equals(entry.spec().extras().volumes())
-                ? entry
-                : entry.with(entry.spec().withVolumes(mounts));
     }
 
     /** A VM whose size or devices have changed since its snapshot keeps them, and boots from the snapshot's disks. */
@@ -242,7 +227,7 @@ public final class FailoverPlan {
     static boolean canMoveStopped(Picture picture, String vm) {
         return picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)
                 && picture.find(Kind.VMS, vm)
-                        .filter(entry -> (entry.failsOver() || DrainPlan.movesByRestart(entry))
+                        .filter(entry -> (picture.failsOver(entry) || DrainPlan.movesByRestart(entry))
                                 && relocationObstacle(picture, entry).isEmpty())
                         .isPresent();
     }
@@ -275,7 +260,7 @@ public final class FailoverPlan {
     /** Returns the snapshot that a VM restarts from if its host dies; empty if it has none or does not restart from one. */
     public static Optional<String> snapshotOf(Picture picture, String vm) {
         VmEntry entry = picture.vms().get(vm);
-        if (entry == null || !entry.failsOver() || entry.ruled().from() != Rules.Origin.SNAPSHOT) {
+        if (entry == null || !picture.failsOver(entry) || entry.ruled().from() != Rules.Origin.SNAPSHOT) {
             return Optional.empty();
         }
         // Only the VM's own ancestry counts: a snapshot from before its file changed would undo that change.

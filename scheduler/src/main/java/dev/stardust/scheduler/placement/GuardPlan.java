@@ -9,7 +9,6 @@ import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.worker.WorkerUse;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +43,7 @@ public final class GuardPlan {
                 }
                 // A VM without a worker keeps its guard as it is, because the kind of its next worker is not known yet.
                 boolean guarded = view.toRun()
-                        && picture.find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent()
+                        && picture.find(Kind.VMS, vm).filter(picture::failsOver).isPresent()
                         && (view.worker().isEmpty()
                                 ? said != null && said.place().equals(here.place())
                                 : WorkerUse.isFenced(view.worker()));

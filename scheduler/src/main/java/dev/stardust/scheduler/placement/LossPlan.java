@@ -7,7 +7,6 @@ import dev.stardust.cluster.ring.Zones;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.IntSummaryStatistics;
@@ -95,7 +94,7 @@ public final class LossPlan {
                 .flatMap(host -> picture.index().vmsOn(host).stream())
                 .sorted()
                 .map(picture.vms()::get)
-                .filter(VmEntry::failsOver)
+                .filter(picture::failsOver)
                 .map(vm -> Demand.of(picture, vm, vm.spec().needs()))
                 .sorted(Demand.placementOrder(first))
                 .toList();

@@ -4,6 +4,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.MountableVolumes;
@@ -159,7 +160,10 @@ public final class Inventory {
                 when.add(picture.unchanged(Kind.VOLUMES, name));
                 String other = volume.host().equals(self) ? volume.copyOn() : volume.host();
                 volumes.put(name, volume.movedTo(other).withMountable(false));
-            } else if (volume.host().equals(self) && volume.mountable() != null && !held.contains(name)) {
+            } else if (volume.host().equals(self)
+                    && volume.mountable() != null
+                    && !held.contains(name)
+                    && !isFailingOver(picture, name)) {
                 when.add(picture.unchanged(Kind.VOLUMES, name));
                 volumes.put(name, volume.withMountable(false));
             }
@@ -203,6 +207,13 @@ public final class Inventory {
         });
         volumes.forEach((name, volume) -> then.add(Kind.VOLUMES.put(name, volume)));
         return new Change<>(when, then, null);
+    }
+
+    /** A container may fail over to a host before that host has reclaimed, and has no record there yet. */
+    private static boolean isFailingOver(Picture picture, String volume) {
+        return picture.usersOf(volume).stream()
+                .anyMatch(vm ->
+                        picture.find(Kind.GUARDS, vm).filter(GuardEntry::due).isPresent());
     }
 
     private static VolumeEntry reclaimed(

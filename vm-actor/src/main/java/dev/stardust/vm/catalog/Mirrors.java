@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -51,6 +52,31 @@ public final class Mirrors {
                         DiskReplicas.disksOf(vm).stream().map(disk -> DiskReplicas.name(vm, disk)),
                         vm.extras().volumes().stream().map(VolumeMount::name))
                 .toList();
+    }
+
+    /** Returns an entry whose mounts also show the volumes that have got a mirror since the VM attached them. */
+    public static VmEntry withMirroredMounts(Picture picture, VmEntry entry) {
+        return withReplicas(entry, picture.all(Kind.MIRRORS)::containsKey);
+    }
+
+    /** Whether a VM's next worker needs a fence, because the VM can fail over once its volumes have their mirrors. */
+    public static boolean needsFence(Picture picture, VmEntry entry) {
+        return withReplicas(
+                        entry,
+                        volume -> picture.all(Kind.MIRRORS).containsKey(volume)
+                                || picture.find(Kind.VOLUMES, volume)
+                                        .map(VolumeEntry::replicated)
+                                        .isPresent())
+                .failsOver();
+    }
+
+    private static VmEntry withReplicas(VmEntry entry, Predicate<String> volumes) {
+        List<VolumeMount> mounts = entry.spec().extras().volumes().stream()
+                .map(mount -> !mount.readOnly() && volumes.test(mount.name()) ? mount.withReplicas() : mount)
+                .toList();
+        return mounts.equals(entry.spec().extras().volumes())
+                ? entry
+                : entry.with(entry.spec().withVolumes(mounts));
     }
 
     /** Returns the VMs that use a disk or volume. */

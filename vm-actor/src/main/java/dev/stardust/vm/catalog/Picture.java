@@ -410,11 +410,16 @@ public final class Picture {
                 .isPresent();
     }
 
+    /** Like {@link VmEntry#failsOver}, also with the volumes that were replicated later. Internal: not part of the supported API. */
+    public boolean failsOver(VmEntry vm) {
+        return Mirrors.withMirroredMounts(this, vm).failsOver();
+    }
+
     /** Whether a host is dead and its fencing timers are known to have killed its instance of the VM. */
     public boolean hasKilled(String host, String vm) {
         return !living().contains(host)
                 && find(Kind.FENCED, host).orElse(false)
-                && find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
+                && find(Kind.VMS, vm).filter(this::failsOver).isPresent();
     }
 
     /** Returns the memory that a VM needs on a host, now or after its next boot: guest RAM plus hypervisor overhead. */

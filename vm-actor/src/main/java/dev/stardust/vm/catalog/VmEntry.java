@@ -376,7 +376,9 @@ public record VmEntry(
                 .filter(volume ->
                         volume.replicated() == null && (volume.readOnly() || asked.from() != Rules.Origin.SNAPSHOT))
                 .findFirst()
-                .map(volume -> "its volume " + volume.name() + " is not replicated");
+                .map(volume -> volume.readOnly()
+                        ? "it mounts volume " + volume.name() + " read-only"
+                        : "its volume " + volume.name() + " is not replicated");
     }
 
     /** Returns a builder with the defaults. */

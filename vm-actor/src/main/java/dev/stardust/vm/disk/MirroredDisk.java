@@ -73,6 +73,7 @@ final class MirroredDisk implements Replication {
         this.paths = paths;
         this.socket = socket;
         this.opener = opener;
+        Files.deleteIfExists(socket); // A killed worker leaves it behind.
         listener = LocalListener.at(socket, 1);
         try {
             if (!incoming) {

@@ -40,6 +40,15 @@ public record CopyPaths(Path extents, Path delta) {
         return Files.exists(incoming(), LinkOption.NOFOLLOW_LINKS);
     }
 
+    /** Returns the marker that a source leaves after a failed sync. */
+    public Path failure() {
+        return delta.resolveSibling(delta.getFileName() + ".failed");
+    }
+
+    public boolean hasFailed() {
+        return Files.exists(failure(), LinkOption.NOFOLLOW_LINKS);
+    }
+
     /** Whether a writer of this disk must use a {@link MirrorSource}. */
     public boolean isMirrored() {
         return Files.exists(dirtyRegions(), LinkOption.NOFOLLOW_LINKS) || isIncoming();

@@ -10,6 +10,7 @@ import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.SharedMaps;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicLong;
@@ -172,6 +173,13 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
     public void sync() throws IOException {
         cachedBytes.set(0);
         disk.flush();
+    }
+
+    @Override
+    public void markFailed() throws IOException {
+        if (!paths.hasFailed()) {
+            Files.createFile(paths.failure());
+        }
     }
 
     @Override

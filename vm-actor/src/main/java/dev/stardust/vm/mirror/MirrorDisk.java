@@ -3,7 +3,7 @@ package dev.stardust.vm.mirror;
 import java.io.IOException;
 import java.util.BitSet;
 
-/** One copy of a replicated disk, with its dirty regions. Only {@link #sync} may run beside the other methods. */
+/** One copy of a replicated disk, with its dirty regions. Only {@link #sync} and {@link #markFailed} may run beside the other methods. */
 public interface MirrorDisk {
     RegionLayout layout();
 
@@ -34,6 +34,9 @@ public interface MirrorDisk {
      *     copy may have lost writes
      */
     void sync() throws IOException;
+
+    /** Marks the copy after a failed sync, in case its node never gets the report. Only a power cut may lose the mark. */
+    void markFailed() throws IOException;
 
     BitSet loadDirty() throws IOException;
 

@@ -21,7 +21,7 @@ public sealed interface MirrorMessage {
      * Requests a sync of all earlier changes. A standby gets it only when it is equal to the primary copy.
      *
      * @param id never decreases
-     * @param generation the generation in which the standby is in sync; 0 if it is not, and from the source
+     * @param generation the generation in which the standby is in sync, or is joining; else 0, and from the source
      * @param checkpoint whether the next {@link Clean} refers to this point
      */
     record Flush(long id, long generation, boolean checkpoint) implements MirrorMessage {}

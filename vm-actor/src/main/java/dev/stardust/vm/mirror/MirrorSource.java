@@ -167,6 +167,11 @@ public final class MirrorSource {
             throw e;
         } catch (IOException e) {
             reportFailure();
+            try {
+                disk.markFailed();
+            } catch (IOException unmarked) {
+                e.addSuppressed(unmarked);
+            }
             throw e;
         }
     }

@@ -157,6 +157,11 @@ final class SimulatedCopy implements MirrorDisk {
     }
 
     @Override
+    public void markFailed() {
+        record = record.failed();
+    }
+
+    @Override
     public BitSet loadDirty() {
         return (BitSet) dirty.clone();
     }

@@ -11,17 +11,27 @@ final class SimulatedGuest {
     boolean stopped;
 
     private final MirrorWorld world;
+    private final long generation;
     private Ledger.Flushed flushing;
     private long flushId;
 
-    /** Whether another guest had started when the pending flush began. */
+    /** A failed write leaves its region dirty until the next flush. */
+    private boolean hadError;
+
+    private boolean wroteAsFormerWriter;
+
+    /** Whether the pending flush covers a write from after the start of another guest. */
     private boolean replaced;
 
-    SimulatedGuest(MirrorWorld world, SimulatedCopy copy) throws IOException {
+    SimulatedGuest(MirrorWorld world, SimulatedCopy copy, long generation) throws IOException {
+        this.generation = generation;
         this.world = world;
         this.copy = copy;
         source = new MirrorSource(copy);
-        world.latestGuest = this;
+        // A host may learn of its promotion only after the next one.
+        if (world.latestGuest == null || world.latestGuest.generation < generation) {
+            world.latestGuest = this;
+        }
         step();
     }
 
@@ -32,19 +42,22 @@ final class SimulatedGuest {
         world.time.after(world.time.random.nextInt(world.time.random.nextInt(40) == 0 ? 4_000 : 60), this::step);
         try {
             if (world.calm) {
-                return;
-            }
-            if (flushing == null && world.time.random.nextInt(3) == 0) {
+                if (hadError && flushing == null) {
+                    hadError = false;
+                    flush();
+                }
+            } else if (flushing == null && world.time.random.nextInt(3) == 0) {
                 flush();
             } else if (source.hasCapacity()) {
                 write();
             }
         } catch (IOException e) {
-            // The guest gets an error, and continues.
+            hadError = true;
         }
     }
 
     private void write() throws IOException {
+        wroteAsFormerWriter |= !equals(world.latestGuest);
         int count = 1 + world.time.random.nextInt(2);
         int hot = world.time.random.nextInt(3) == 0 ? SimulatedCopy.PIECES : SimulatedCopy.PIECES / 4;
         int first = world.time.random.nextInt(hot - count + 1);
@@ -66,7 +79,7 @@ final class SimulatedGuest {
         flushId = source.flush();
         // A flush without a write since the last one completes at once, and promises nothing new.
         flushing = source.isConfirmed(flushId) ? null : content;
-        replaced = !equals(world.latestGuest);
+        replaced = wroteAsFormerWriter;
     }
 
     /** Completes the pending flush if the primary has confirmed it. */

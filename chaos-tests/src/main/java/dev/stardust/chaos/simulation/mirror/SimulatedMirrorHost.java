@@ -184,7 +184,7 @@ final class SimulatedMirrorHost {
         }
         try {
             if (owns && guest == null) {
-                guest = new SimulatedGuest(world, copy);
+                guest = new SimulatedGuest(world, copy, entry.generation());
                 world.promotions++;
             }
             primary = new SimulatedPrimary(world, this, copy, entry, guest);
@@ -229,7 +229,9 @@ final class SimulatedMirrorHost {
 
     private boolean greet(Pipe pipe, Hello hello) {
         SimulatedCopy copy = find(hello.copy()).orElse(null);
-        if (copy == null && hello.creates() && MirrorEntry.eraOf(hello.generation()) == view.era()) {
+        if (copy == null
+                && CopyDuty.mayCreate(view.entry(), hello)
+                && MirrorEntry.eraOf(hello.generation()) == view.era()) {
             SimulatedCopy created = new SimulatedCopy(CopyRecord.blank(hello), world.time.random, world.flaw);
             copies.add(created);
             world.time.after(world.time.random.nextInt(1_500), () -> created.hasOrigin = true);

@@ -27,6 +27,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -323,6 +324,13 @@ final class ClusterAdminCommands {
             }
             plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
             plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
+            Objects.requireNonNullElse(plan.outdated(), List.<String>of())
+                    .forEach(
+                            disk -> CliContext.current()
+                                    .out()
+                                    .println(
+                                            "LOSES WRITES: " + disk
+                                                    + " has no copy in sync on a reachable host, and continues with an older one if there is any"));
             if (plan.tokens() != null && !plan.tokens().isEmpty()) {
                 CliContext.current()
                         .out()

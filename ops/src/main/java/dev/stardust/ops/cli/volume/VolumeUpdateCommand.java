@@ -44,11 +44,5 @@ final class VolumeUpdateCommand extends ResultCommand<Volumes.Volume> {
     protected void show(PrintWriter out, Volumes.Volume updated) {
         out.println(updated.name() + " is " + updated.durability() + ": "
                 + updated.copies().reason());
-        if ("replicated".equals(durability)) {
-            updated.vms()
-                    .forEach(vm -> out.println("VM " + vm
-                            + " may have to attach the volume again before it can fail over: see 'stardust explain "
-                            + vm + "'"));
-        }
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.vm.mirror.core;
 
 import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.mirror.MirrorMessage.Hello;
 import dev.stardust.vm.mirror.core.CopyRecord.Content;
 import java.util.Collection;
 import java.util.Comparator;
@@ -56,6 +57,15 @@ public final class CopyDuty {
             return !copy.inSync() || entry.inSyncHosts().size() > 1;
         }
         return copy.inSync() ? content != Content.CONSISTENT : content == null && copy.state() != MirrorEntry.State.NEW;
+    }
+
+    /** Whether a host may create the copy of a greeting. A former primary could otherwise refill a wiped copy that is in sync. */
+    public static boolean mayCreate(MirrorEntry entry, Hello hello) {
+        return hello.creates()
+                && hello.generation() >= entry.generation()
+                && entry.copy(hello.copy())
+                        .filter(copy -> copy.state() == MirrorEntry.State.NEW)
+                        .isPresent();
     }
 
     /** Decides on a copy. The entry must include every change that was committed before the record was read. */

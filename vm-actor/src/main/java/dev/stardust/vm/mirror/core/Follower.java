@@ -26,6 +26,9 @@ final class Follower {
     /** Whether every written region must be compared. */
     boolean full;
 
+    /** Whether every flush waits for this copy until the entry changes, although it is not listed as in sync. */
+    boolean joining;
+
     Regions regions;
     Comparison comparison;
 
@@ -50,6 +53,11 @@ final class Follower {
         this.copy = copy;
         behindSinceMs = nowMs;
         reconnectMs = nowMs;
+    }
+
+    /** Whether the copy has every write that is acknowledged in the current generation. */
+    boolean counts() {
+        return copy.inSync() || joining;
     }
 
     boolean isLive() {

@@ -68,10 +68,11 @@ final class Followers {
                     .filter(known -> known.copy.id().equals(copy.id()))
                     .findFirst()
                     .orElseGet(() -> new Follower(copy, effects.nowMs()));
-            if (follower.copy.inSync() && !copy.inSync() && !follower.hasCaughtUp()) {
+            if (follower.counts() && !copy.inSync() && !follower.hasCaughtUp()) {
                 disconnect(follower); // Its next greeting says that it is no longer in sync.
             }
             follower.copy = copy;
+            follower.joining = false;
             all.add(follower);
         }
         before.stream().filter(known -> !all.contains(known)).forEach(this::disconnect);

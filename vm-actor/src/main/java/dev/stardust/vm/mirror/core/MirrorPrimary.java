@@ -182,7 +182,7 @@ public final class MirrorPrimary {
     }
 
     private void flush(Follower follower, boolean checkpoint) {
-        followers.send(follower, new Flush(flushId, follower.copy.inSync() ? entry.generation() : 0, checkpoint));
+        followers.send(follower, new Flush(flushId, follower.counts() ? entry.generation() : 0, checkpoint));
     }
 
     private boolean onResponse(MirrorMessage message) {
@@ -234,7 +234,7 @@ public final class MirrorPrimary {
             long silentMs = nowMs - follower.progressMs;
             if (follower.phase == Follower.Phase.OFFLINE) {
                 if (nowMs >= follower.reconnectMs && !failed && plan.alive().contains(follower.copy.host())) {
-                    followers.connect(follower, hello(follower.copy));
+                    followers.connect(follower, hello(follower));
                 }
             } else if (followers.isAwaited(follower)) {
                 boolean dispensable = follower.getsWrites() && isDispensable(follower, Follower::isConnected);
@@ -250,14 +250,16 @@ public final class MirrorPrimary {
         proposeChange();
     }
 
-    private Hello hello(Copy copy) {
-        boolean inSync = copy.inSync() || isProposed(copy);
-        boolean creates = !inSync && copy.state() == State.NEW;
-        return new Hello(name, copy.id(), entry.generation(), inSync, creates, source.sizeBytes(), source.origin());
-    }
-
-    private boolean isProposed(Copy copy) {
-        return proposal != null && proposal.copy(copy.id()).filter(Copy::inSync).isPresent();
+    private Hello hello(Follower follower) {
+        boolean creates = !follower.counts() && follower.copy.state() == State.NEW;
+        return new Hello(
+                name,
+                follower.copy.id(),
+                entry.generation(),
+                follower.counts(),
+                creates,
+                source.sizeBytes(),
+                source.origin());
     }
 
     /** Whether enough other in-sync copies meet a condition. */
@@ -295,7 +297,7 @@ public final class MirrorPrimary {
             if (follower.copy.inSync()) {
                 inSync++;
                 id = Math.min(id, follower.syncedGeneration == entry.generation() ? follower.syncedId : -1);
-            } else if (follower.hasCaughtUp() || isProposed(follower.copy)) {
+            } else if (follower.hasCaughtUp() || follower.joining) {
                 id = Math.min(id, follower.syncedId);
             }
         }
@@ -333,13 +335,24 @@ public final class MirrorPrimary {
 
     private void proposeChange() {
         if (proposal == null && planned) {
+            followers.all().forEach(this::join);
             MirrorEntry next = nextEntry();
-            if (!next.copies().equals(entry.copies())
+            // Only a change ends the wait for a joining copy that has gone.
+            if (!followers.every(follower -> !follower.joining || follower.isLive())
+                    || !next.copies().equals(entry.copies())
                     || next.minCopies() != entry.minCopies()
                     || !Objects.equals(next.mismatch(), entry.mismatch())) {
                 proposal = next;
                 effects.propose(entry, next);
             }
+        }
+    }
+
+    /** A copy records the generation before it is listed as in sync, because a recovery trusts only the records. */
+    private void join(Follower follower) {
+        if (!follower.counts() && follower.hasCaughtUp() && follower.syncedId >= confirmedId) {
+            follower.joining = true;
+            flush(follower, false);
         }
     }
 
@@ -361,7 +374,9 @@ public final class MirrorPrimary {
     /** The last standby stays in sync while it is away, because it can still replace the primary. */
     private State nextState(Follower follower) {
         if (!follower.copy.inSync()) {
-            return follower.hasCaughtUp() && follower.syncedId >= confirmedId ? State.IN_SYNC : follower.copy.state();
+            return follower.joining && follower.syncedGeneration == entry.generation()
+                    ? State.IN_SYNC
+                    : follower.copy.state();
         }
         long nowMs = effects.nowMs();
         boolean late = !follower.isLive() && nowMs - follower.behindSinceMs >= STALL_MS;

@@ -231,6 +231,7 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
         if (Files.deleteIfExists(paths.dirtyRegions())) {
             NativeFile.syncDirectory(paths.directory());
         }
+        Files.deleteIfExists(paths.failure());
     }
 
     /** Deletes a copy, with its directory unless that is a VM's. */

@@ -214,15 +214,15 @@ final class MirrorRole {
         if (owns && (listed.isEmpty() || (own != null && !own.atHome()))) {
             failWriter();
         }
+        if (own != null && Mirrors.adoptUnused(picture, name, context.self()).answer()) {
+            adoptUnused();
+        }
         if (own == null || owner == null || !entry.shouldLead(context.self(), owner, picture.living())) {
             closePrimary();
             if (own != null && own.atHome() && (demanded || holds.get() == 0) && mayVacate(picture)) {
                 copies.moveToStandby(own);
             }
-            if (own != null
-                    && Mirrors.adoptUnused(picture, name, context.self()).answer()) {
-                adoptUnused();
-            }
+
         } else if (owns && !own.atHome() && wantsHome(demanded)) {
             closeSessions();
             if (takeOver(own.record().id()).isPresent()) {
@@ -403,6 +403,7 @@ final class MirrorRole {
 
     /** Accepts a primary. The caller must run the session. Throws with the reason for a refusal. */
     Found accept(Hello hello, StandbySession session) throws IOException {
+        copies.all(); // Records the failures that a source has marked.
         Optional<String> refusal = context.records().find(name, hello.copy()).flatMap(record -> record.refusal(hello));
         if (refusal.isPresent()) {
             throw new IOException(refusal.get());
@@ -411,9 +412,13 @@ final class MirrorRole {
         tookOver = false;
         mayBeDirty = true;
         if (copies.find(hello.copy()).isEmpty()) {
-            if (!hello.creates()) {
+            if (context.catalog()
+                    .now()
+                    .find(Kind.MIRRORS, name)
+                    .filter(entry -> CopyDuty.mayCreate(entry, hello))
+                    .isEmpty()) {
                 wake.run();
-                throw new IOException("it has lost its copy");
+                throw new IOException(hello.creates() ? "it follows a newer primary" : "it has lost its copy");
             }
             preparation.create(hello);
         }

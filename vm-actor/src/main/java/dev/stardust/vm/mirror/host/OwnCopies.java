@@ -34,9 +34,14 @@ record OwnCopies(String name, MirrorContext context, Plans plans) {
     List<Found> all() throws IOException {
         List<Found> found = new ArrayList<>();
         for (CopyRecord record : context.records().of(name)) {
-            context.files()
-                    .locate(record)
-                    .ifPresent(paths -> found.add(new Found(record, paths, paths.equals(home()))));
+            CopyPaths paths = context.files().locate(record).orElse(null);
+            if (paths != null) {
+                boolean failed = paths.hasFailed();
+                if (failed) {
+                    context.records().update(name, record.id(), CopyRecord::failed);
+                }
+                found.add(new Found(failed ? record.failed() : record, paths, paths.equals(home())));
+            }
         }
         return found;
     }
