@@ -283,7 +283,7 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("volume update rows --durability replicated");
         assertTrue(user.of("db/explanation", "death").startsWith("it does not fail over"));
         user.out("restart db");
-        user.out("update db --memory 192MiB");
+
         shell("db", "echo second >>/data/rows; sync");
         user.awaitFailoverReady("db");
 
@@ -359,6 +359,20 @@ class JvmMirrorTest extends OnThreeHosts {
                 () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
         user.out(RUN + "db" + MOUNT);
         shell("db", "echo first >/data/rows; sync");
+    }
+
+    @Test
+    void theSocketOfAKilledWorkerDoesNotPreventTheNextStart() throws Exception {
+        runOn("node-2", "");
+        Path socket =
+                CopyPaths.in(copyOn("node-2")).socket(cluster.member("node-2").vmFolder("db"));
+        assertTrue(Files.exists(socket));
+        user.out("stop db");
+        await("the worker has closed the volume", () -> Files.notExists(socket));
+        Files.createFile(socket);
+
+        user.out("start db");
+        shell("db", "echo second >>/data/rows; sync");
     }
 
     @Test

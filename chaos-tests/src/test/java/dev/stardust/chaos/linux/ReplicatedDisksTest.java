@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -15,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -127,35 +127,30 @@ class ReplicatedDisksTest {
     @Test
     void aVmThatIsStoppedWhileItsFlushWaitsStartsAgain(@TempDir Path files) throws Exception {
         user.out("image import --name ones " + Files.writeString(files.resolve("ones"), "1".repeat(8 << 20)));
-        user.out("cluster set lease 120");
-        user.out("run -d --name busy -m 32MiB --disk ones --restart always --durability replicated"
-                + " --args disk_kibs=4096");
-        user.awaitFailoverReady("busy");
-        Member host = hosts.hostOf("busy");
-        Operator local = user.at(host.name());
-        LocalCluster.await("the lease is long", Operator.LIMIT_MS, () -> local.metric("lease_remaining_seconds") > 60);
-        String leader = user.get("/cluster").path("leader").asText();
-        Member follower = hosts.nodes().members().stream()
-                .filter(other -> !other.equals(host) && !other.name().equals(leader))
-                .findFirst()
-                .orElseThrow();
-        signal(follower, "STOP");
-        try {
-            LocalCluster.await("a flush waits", Operator.LIMIT_MS, () -> local.get("/vms/busy")
-                    .toString()
-                    .contains("waiting for its disk writes"));
-            local.out("stop busy");
-        } finally {
-            signal(follower, "CONT");
-            user.out("cluster set lease 7");
+        // A file in place of its records keeps a standby from following, while the cluster keeps its majority.
+        List<Path> records = Stream.of("node-1", "node-3")
+                .map(host -> hosts.nodes().member(host).data().resolve("mirrors"))
+                .toList();
+        for (Path each : records) {
+            Files.move(Files.createDirectories(each), each.resolveSibling("aside"));
+            Files.createFile(each);
         }
-        local.out("start busy");
-        local.await("/vms/busy", "state", "running");
-    }
-
-    private static void signal(Member host, String signal) {
-        LocalCluster.nodeProcesses(host)
-                .forEach(node -> External.run(10, List.of("kill", "-" + signal, Long.toString(node.pid()))));
+        try {
+            user.out("drain node-3");
+            user.out(
+                    "run -d --name busy --restart always -m 32MiB --disk ones --durability replicated --args disk_kibs=4096");
+            user.await("/vms/busy", "", "waiting for its disk writes");
+            user.out("stop busy");
+        } finally {
+            for (Path each : records) {
+                Files.delete(each);
+                Files.move(each.resolveSibling("aside"), each);
+            }
+        }
+        user.out("node ready node-3");
+        user.out("start busy");
+        user.await("/vms/busy/explanation", "death", "Disk 0 is healthy");
+        assertEquals("running", user.of("busy", "state"));
     }
 
     /** No step boots the VM, so all of them continue the same replica. */
