@@ -23,9 +23,7 @@ final class Ledger {
         Arrays.fill(zeroed, first, first + count, nextWrite());
     }
 
-    Flushed flushing(SimulatedCopy copy) {
-        return new Flushed(copy.cached.clone(), writes++);
-    }
+    long lastWrite() { return writes; }
 
     void acknowledge(Flushed flushed) {
         flushes++;

@@ -41,8 +41,8 @@ final class MirrorWorld {
     /** During a recovery, the copies that were really in sync; else null. */
     private Set<SimulatedCopy> newest;
 
-    /** The copies with acknowledged writes that a recovery has continued without. */
-    private final Set<SimulatedCopy> forks = new HashSet<>();
+    /** For each recovery that has lost acknowledged writes, the copies that have them. */
+private final List<Set<SimulatedCopy>> forks = new ArrayList<>();
 
     private int ids;
 
@@ -133,14 +133,16 @@ final class MirrorWorld {
 
     /** A recovery may lose writes only if no copy that has them took part. */
     private void endRecovery(MirrorEntry reported) {
-        boolean tookPart = reported.copies().stream()
+        // A later recovery may continue from a copy that an earlier one has left out.
+forks.removeIf(fork -> inSyncCopies().stream().anyMatch(fork::contains));
+boolean tookPart = reported.copies().stream()
                 .flatMap(copy -> find(copy).stream())
                 .anyMatch(
                         copy -> newest.contains(copy) && ledger.missingIn(copy).isEmpty());
         if (!tookPart
                 && inSyncCopies().stream()
                         .anyMatch(copy -> ledger.missingIn(copy).isPresent())) {
-            forks.addAll(newest);
+            forks.add(newest);
             ledger.rollBack();
         }
         newest = null;
@@ -177,7 +179,7 @@ final class MirrorWorld {
     }
 
     void deleted(SimulatedCopy copy) {
-        if (forks.contains(copy)) {
+        if (forks.stream().anyMatch(fork -> fork.contains(copy))) {
             fail("a copy with acknowledged writes that the recovery lacks was deleted");
         }
     }
