@@ -93,6 +93,24 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: "The host refuses new data, and its guests may block. Free space, for example with 'stardust prune'."
 
+      - alert: StardustFileSystemFull
+        expr: stardust_file_system_used_ratio >= 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} is at least 90% full"
+          description: "Delete files in it, or enlarge it. 'stardust doctor' prints the command."
+
+      - alert: StardustCollectionBlocked
+        expr: max by (job, host) (stardust_cluster_host_blocks_collection) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Disk space is low, and garbage collection waits for {{ $labels.host }}"
+          description: "Start its node, or if the host is permanently lost, run 'stardust node rm {{ $labels.host }}'."
+
       - alert: StardustMemoryLow
         expr: sum by (job) (stardust_host_memory_reserved_bytes) / sum by (job) (stardust_host_memory_bytes) > 0.9
         for: 15m

@@ -42,7 +42,10 @@ static bool wait_for(const char *which) {
 }
 
 static bool mount_plain(const char *type, unsigned long bits, const char *options) {
-    int failed = mount(path, new_root, type, bits, options);
+    /* Deleted files return their space to the host. The user's options come last, so that nodiscard wins. */
+    char discarding[sizeof "discard," + OPTIONS_BYTES];
+    snprintf(discarding, sizeof discarding, "discard,%s", options);
+    int failed = mount(path, new_root, type, bits, strcmp(type, "ext4") == 0 ? discarding : options);
     if (failed < 0 && (errno == EACCES || errno == EROFS)) {
         failed = mount(path, new_root, type, bits | MS_RDONLY, options); /* Read-only, such as squashfs or a CD. */
     }

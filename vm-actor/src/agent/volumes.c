@@ -118,6 +118,9 @@ static const char *mount_folder(const char *tag, const char *path, bool read_onl
     return NULL;
 }
 
+/* Deleted files return their space to the host. Unused inode tables read as zeros already. */
+static const char writable_options[] = "discard,noinit_itable";
+
 /* Returns NULL on success. Otherwise returns the problem and sets errno. */
 static const char *mount_disk(const char *serial, const char *path, bool read_only) {
     char disk[DEVICE_BYTES];
@@ -129,7 +132,7 @@ static const char *mount_disk(const char *serial, const char *path, bool read_on
     if (!folders_make(path) || stat(path, &covered) < 0) {
         return "cannot create the mount point";
     }
-    if (mount(disk, path, disk_type, MS_NODEV | (read_only ? MS_RDONLY : 0), NULL) < 0) {
+    if (mount(disk, path, disk_type, MS_NODEV | (read_only ? MS_RDONLY : 0), read_only ? NULL : writable_options) < 0) {
         return read_only && errno == EROFS ? "the volume was not cleanly unmounted: mount it read-write once to recover it"
                                            : "the disk cannot be mounted";
     }

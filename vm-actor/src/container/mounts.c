@@ -36,6 +36,8 @@ static int mount_device(const char *type, int loop, bool read_only, const char *
         failed |= fsconfig(context, FSCONFIG_SET_STRING, "errors", "remount-ro", 0);
         failed |= fsconfig(context, FSCONFIG_SET_FLAG, "noinit_itable", NULL, 0);
         failed |= fsconfig(context, FSCONFIG_SET_FLAG, "no_prefetch_block_bitmaps", NULL, 0);
+        /* A container may not run fstrim, so deleted files return their space at once. */
+        failed |= fsconfig(context, FSCONFIG_SET_FLAG, read_only ? "nodiscard" : "discard", NULL, 0);
     }
     must(failed, "set the mount options of %s", name);
     failed = fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0);

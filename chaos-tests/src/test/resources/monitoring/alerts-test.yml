@@ -145,6 +145,30 @@ tests:
         exp_samples: [{labels: '{instance="a",severity="critical"}', value: 1}]
       - {eval_time: 70m, expr: *DiskFull}
 
+  - name: StardustFileSystemFull
+    interval: 1m
+    input_series:
+      - series: stardust_file_system_used_ratio{job="stardust",instance="a",kind="volume",name="db"}
+        values: 0.89x9 0.9x39 0.5x39
+    promql_expr_test:
+      - {eval_time: 14m, expr: &FileSystemFull 'ALERTS{alertname="StardustFileSystemFull",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustFileSystemFull",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",kind="volume",name="db",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *FileSystemFull}
+
+  - name: StardustCollectionBlocked
+    interval: 1m
+    input_series:
+      - series: stardust_cluster_host_blocks_collection{job="stardust",instance="a",host="c"}
+        values: _x10 1x39 stale
+    promql_expr_test:
+      - {eval_time: 14m, expr: &CollectionBlocked 'ALERTS{alertname="StardustCollectionBlocked",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustCollectionBlocked",alertstate="firing"})
+        exp_samples: [{labels: '{host="c",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *CollectionBlocked}
+
   - name: StardustMemoryLow
     interval: 1m
     input_series:

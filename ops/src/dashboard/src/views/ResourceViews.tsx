@@ -102,6 +102,14 @@ function volumeActions(volume: string, row: Schemas["VolumesVolume"]): (Action |
   ];
 }
 
+async function loadVolumes() {
+  const [volumes, fileSystems] = await Promise.all([get("/volumes"), get("/usage/file-systems")]);
+  const used = new Map(
+    fileSystems.filter(({ kind }) => kind === "volume").map(({ name, usedPercent }) => [name, usedPercent]),
+  );
+  return volumes.map((volume) => ({ ...volume, usedPercent: used.get(volume.name) }));
+}
+
 export function Volumes() {
   const create: Action = {
     label: "Create",
@@ -119,7 +127,7 @@ export function Volumes() {
   return (
     <ListPage
       title="Volumes"
-      load={() => get("/volumes")}
+      load={loadVolumes}
       create={create}
       empty={{
         title: "No volumes",
@@ -133,6 +141,7 @@ export function Volumes() {
         ],
         ["Host", (volume) => <Link to="hosts" name={volume.host} />],
         ["Size", (volume) => bytes(volume.sizeBytes), "number"],
+        ["Used", ({ usedPercent }) => usedPercent !== undefined && `${usedPercent}%`, "number"],
         ["Used by", (volume) => !!volume.vms?.length && <VmLinks names={volume.vms} />],
         ["Notes", (volume) => volume.copies?.reason, "text"],
       ]}

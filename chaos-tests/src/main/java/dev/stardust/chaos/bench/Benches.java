@@ -5,6 +5,7 @@ import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.disks.DisksCommand;
 import dev.stardust.chaos.bench.migrate.MigrateCommand;
 import dev.stardust.chaos.bench.network.NetworkCommand;
+import dev.stardust.chaos.bench.sizes.SizesCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;
 import dev.stardust.chaos.bench.vmm.VmmCommand;
 import java.util.Map;
@@ -30,6 +31,7 @@ public final class Benches {
         all.put("migrate", new MigrateCommand());
         all.put("network", new NetworkCommand());
         all.put("podman", new PodmanCommand());
+        all.put("sizes", new SizesCommand());
         all.put("state", new StateCommand());
         all.put("store", new StoreCommand());
         all.put("tokens", new TokensCommand());

@@ -10,6 +10,7 @@ import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.everyday.Expected;
 import dev.stardust.chaos.everyday.Row;
+import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -127,6 +128,39 @@ class ContainersTest {
         ContainerHosts.awaitExit(processes);
         assertEquals("saved\n", user.out(RUN + "--rm --net none -v kept:/data:ro box cat /data/file"));
         hosts.awaitReleased("site");
+    }
+
+    @Test
+    void fullDisksAreReportedAndDeletedFilesReturnTheirSpace() throws Exception {
+        user.out(RUN + "-d --name db --net none -v small:/data:size=32MiB -v huge:/huge:size=8TiB box sleep 999");
+        user.shell(
+                "db",
+                "busybox yes >/data/f; busybox yes | busybox head -c 30000000 >/f; echo kept >/huge/f; busybox sync -f / /data /huge");
+        Path data = user.at().data();
+        List<Path> deltas = List.of(data.resolve("volumes/small/delta"), data.resolve("vms/db/disk-0.delta"));
+        for (Path delta : deltas) {
+            assertTrue(DiskUsage.allocatedBytes(delta) > 20 << 20, delta.toString());
+        }
+        assertTrue(DiskUsage.allocatedBytes(data.resolve("volumes/huge/delta")) < 64 << 20);
+
+        LocalCluster.await("the volume is reported as full", Operator.LIMIT_MS, () -> user.get("/usage/file-systems")
+                .toString()
+                .contains("\"usedPercent\":100"));
+        assertTrue(
+                user.out("volume ls").matches("(?s).*\nhuge [^\n]* 1%\n.*small [^\n]* 100%\n.*"),
+                user.out("volume ls"));
+        assertTrue(user.get("/problems").toString().contains("volume small is 100% full"));
+        assertEquals(1, user.metric("file_system_used_ratio{kind=\"volume\",name=\"small\"}"));
+        assertTrue(user.metric("file_system_size_bytes{kind=\"root-disk\",name=\"db\"}") > 1 << 30);
+
+        user.shell("db", "busybox rm /f /data/f; busybox sync -f / /data");
+        user.out("stop -t 0 db");
+        for (Path delta : deltas) {
+            assertTrue(DiskUsage.allocatedBytes(delta) < 12 << 20, delta.toString());
+        }
+        assertEquals(2, user.type("volume create larger --size 8193GiB").code());
+        removeContainers();
+        user.out("volume rm small huge");
     }
 
     @Test

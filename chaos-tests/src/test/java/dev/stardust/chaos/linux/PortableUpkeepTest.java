@@ -116,7 +116,7 @@ class PortableUpkeepTest {
     @Test
     void replicatedVolumeReplicatedDiskAndSnapshotSurviveTheHost() throws Exception {
         operator.out("volume create rows --size 64MiB --host node-3 --durability replicated");
-        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +pending\n.*"));
+        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +pending .*\n.*"));
         operator.with(
                         "deploy",
                         "name: data\nvms:\n- {" + VM + "name: db, restart: always, " + FlushCounter.COMMAND + ","
@@ -147,7 +147,7 @@ class PortableUpkeepTest {
             counter.assertContinuesAfter(doomed);
         }
         assertEquals("kept\n", operator.shell("pet", "head -1 /data/lives"));
-        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +degraded\n.*"));
+        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +degraded .*\n.*"));
         assertTrue(operator.out("explain pet").contains("from snapshot pet-1, which loses up to"));
 
         operator.startNode(doomed);

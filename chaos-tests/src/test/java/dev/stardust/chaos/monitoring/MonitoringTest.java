@@ -33,8 +33,12 @@ import org.junit.jupiter.api.io.TempDir;
 /** Follows two nodes with TLS from standby to the loss of their quorum, while Prometheus scrapes them. */
 @Timeout(600)
 class MonitoringTest {
-    /** Exists only while a host is dead; see {@link MonitoringFaultTest}. */
-    private static final String HOST_DEAD = "stardust_cluster_host_dead";
+    /** These exist only while a host is down, or for a disk with a file system. Other tests cause that. */
+    private static final List<String> CONDITIONAL = List.of(
+            "stardust_cluster_host_dead",
+            "stardust_cluster_host_blocks_collection",
+            "stardust_file_system_size_bytes",
+            "stardust_file_system_used_ratio");
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
@@ -188,7 +192,8 @@ class MonitoringTest {
         External.run(
                 60,
                 List.of("sh", "-c", "\"$0\" check metrics < \"$1\"", Prometheus.program("promtool"), file.toString()));
-        Set<String> exported = matches("# TYPE stardust_(\\w+)(?<!_max) ", text + "# TYPE " + HOST_DEAD + " ");
+        Set<String> exported = matches(
+                "# TYPE stardust_(\\w+)(?<!_max) ", text + "# TYPE " + String.join(" # TYPE ", CONDITIONAL) + " ");
         assertEquals(
                 exported,
                 matches("\\| `stardust_(\\w+)`", Files.readString(Cli.home().resolve("docs/reference/metrics.md"))));
@@ -213,7 +218,7 @@ class MonitoringTest {
         // The tests of promtool invent their input, so they would not notice a misspelled metric.
         Set<String> selectors = matches(
                 "(stardust_\\w+(?:\\{(?!status)[^}]*})?)", Files.readString(Prometheus.EXAMPLES.resolve("alerts.yml")));
-        selectors.remove(HOST_DEAD);
+        CONDITIONAL.forEach(selectors::remove);
         assertTrue(selectors.remove("stardust_backup_age_seconds"));
         selectors.add("count(stardust_backup_age_seconds)"); // The age is NaN, because this cluster has no backup.
         selectors.forEach(prometheus::awaitData);

@@ -29,7 +29,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
-import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -162,14 +161,18 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     private void addShared(Path extents, ExtentMap map) {
-        startFetches(register(extents, disk(map), i -> !map.isHere(i)));
+        try {
+            startFetches(register(extents, disk(map), shared.missing(map).stream()));
+        } catch (IOException e) {
+            LOG.error("cannot start lazy loading of disk {}: {}", extents, e.getMessage());
+        }
     }
 
     private void addPrivate(Path extents, ArrivingMap map, ChunkId root, Manifest manifest) {
         Disk disk = register(
                 extents,
                 disk(root, manifest.count(), manifest::id),
-                i -> !recordLocation(manifest.id(i), i, Set.of(map)));
+                IntStream.range(0, manifest.count()).filter(i -> !recordLocation(manifest.id(i), i, Set.of(map))));
         ArrivingMap before = disk.maps.put(extents, map);
         if (before != null) {
             close(before);
@@ -177,9 +180,9 @@ public final class DiskArrivals implements AutoCloseable {
         startFetches(disk);
     }
 
-    private static Disk register(Path reader, Disk disk, IntPredicate missing) {
+    private static Disk register(Path reader, Disk disk, IntStream missing) {
         disk.readers.add(reader);
-        requeue(disk, IntStream.range(0, disk.count).filter(missing));
+        requeue(disk, missing);
         return disk;
     }
 

@@ -8,9 +8,11 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.function.Consumer;
 
 /**
  * Hashes and stores batches of chunks on several threads, and builds the manifest in submission order. A batch's buffer
@@ -42,8 +44,12 @@ final class ChunkPipeline implements AutoCloseable {
         free.add(first);
     }
 
-    /** One chunk of a batch: either bytes to store, or the id of a chunk that is already stored. */
-    private record Piece(long offset, int at, int length, ChunkId known) {}
+    /** A part of a batch: bytes to store, or extents that are already stored. */
+    private sealed interface Piece {}
+
+    private record Bytes(long offset, int at, int length) implements Piece {}
+
+    private record Known(Consumer<Manifest.Builder> extents) implements Piece {}
 
     /** A buffer and the chunks in it. */
     static final class Batch {
@@ -60,12 +66,12 @@ final class ChunkPipeline implements AutoCloseable {
 
         /** Adds {@code length} bytes at {@code at} of the memory as the chunk at {@code offset} of the image. */
         void add(long offset, int at, int length) {
-            pieces.add(new Piece(offset, at, length, null));
+            pieces.add(new Bytes(offset, at, length));
         }
 
-        /** Adds a chunk that is stored already. */
-        void addKnown(long offset, int length, ChunkId id) {
-            pieces.add(new Piece(offset, 0, length, id));
+        /** Adds extents whose chunks are stored already. */
+        void addKnown(Consumer<Manifest.Builder> extents) {
+            pieces.add(new Known(extents));
         }
 
         boolean isEmpty() {
@@ -77,15 +83,14 @@ final class ChunkPipeline implements AutoCloseable {
         }
 
         private void store(ChunkSink sink) throws IOException {
-            for (Piece p : pieces) {
-                ChunkId id = p.known;
-                if (id == null) {
-                    id = Blake3.hash(memory.address() + p.at, p.length);
+            for (Piece piece : pieces) {
+                if (piece instanceof Bytes p) {
+                    ChunkId id = Blake3.hash(memory.address() + p.at, p.length);
                     int stored = sink.put(id, memory.buffer().slice(p.at, p.length));
                     newChunks += stored > 0 ? 1 : 0;
                     storedBytes += stored;
+                    ids.add(id);
                 }
-                ids.add(id);
             }
         }
 
@@ -153,9 +158,17 @@ final class ChunkPipeline implements AutoCloseable {
     }
 
     private void append(Batch b) {
-        for (int i = 0; i < b.pieces.size(); i++) {
-            Piece p = b.pieces.get(i);
-            manifest.add(p.offset, p.length, b.ids.get(i));
+        Iterator<ChunkId> ids = b.ids.iterator();
+        try {
+            for (Piece piece : b.pieces) {
+                if (piece instanceof Bytes p) {
+                    manifest.add(p.offset, p.length, ids.next());
+                } else if (piece instanceof Known known) {
+                    known.extents.accept(manifest);
+                }
+            }
+        } catch (RuntimeException e) {
+            failure = new IOException(e.getMessage(), e);
         }
         newChunks += b.newChunks;
         storedBytes += b.storedBytes;

@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
+import java.util.function.Consumer;
 
 /**
  * Splits a disk's data, given in ascending order, into chunks and builds its manifest. A run of zero 4 KiB blocks of at
@@ -100,14 +101,26 @@ public final class DataChunker implements AutoCloseable {
 
     /** Adds an already stored chunk at {@code offset}, unchanged. */
     public void keep(long offset, int length, ChunkId id) throws IOException {
-        skipTo(offset);
+        keep(offset, offset + length, manifest -> manifest.add(offset, length, id));
+    }
+
+    /** Adds the stored extents of {@link Manifest.Builder#keep}. Internal: not part of the supported API. */
+    public void keep(Manifest base, long from, long to) throws IOException {
+        int first = base.firstEndingAfter(from);
+        if (from < to && first < base.count() && base.offset(first) < to) {
+            keep(from, to, manifest -> manifest.keep(base, from, to));
+        }
+    }
+
+    private void keep(long from, long to, Consumer<Manifest.Builder> extents) throws IOException {
+        skipTo(from);
         endRun();
         zeros = 0;
         if (batch.isFull()) {
             nextBatch();
         }
-        batch.addKnown(offset, length, id);
-        position = offset + length;
+        batch.addKnown(extents);
+        position = to;
     }
 
     /**

@@ -6,7 +6,6 @@ import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Set;
 
 /**
@@ -15,14 +14,34 @@ import java.util.Set;
  * <p>Internal: not part of the supported API.
  */
 public final class ManifestFiles {
+    private static final int BATCH_CHUNKS = 1 << 16;
+
     private ManifestFiles() {}
 
     /** Fetches all chunks of a manifest to this host and returns the manifest. */
     public static Manifest fetch(ChunkTier chunks, ChunkId root) throws IOException {
-        Set<ChunkId> needed = new LinkedHashSet<>();
-        ManifestStore.forEach(root, chunks, needed::add);
-        chunks.await(needed);
-        return ManifestStore.read(root, chunks);
+        chunks.await(ManifestStore.pieces(root, chunks));
+        Manifest manifest = ManifestStore.read(root, chunks);
+        fetchUnless(chunks, manifest, id -> false);
+        return manifest;
+    }
+
+    @FunctionalInterface
+    private interface Presence {
+        boolean has(ChunkId id) throws IOException;
+    }
+
+    private static void fetchUnless(ChunkTier chunks, Manifest manifest, Presence present) throws IOException {
+        Set<ChunkId> missing = new LinkedHashSet<>();
+        for (int i = 0; i < manifest.count(); i++) {
+            if (!present.has(manifest.id(i))) {
+                missing.add(manifest.id(i));
+            }
+            if (missing.size() == BATCH_CHUNKS || i == manifest.count() - 1) {
+                chunks.await(missing);
+                missing = new LinkedHashSet<>();
+            }
+        }
     }
 
     /** Writes the content of a manifest to a file, atomically. */
@@ -32,15 +51,8 @@ public final class ManifestFiles {
 
     /** Writes saved memory to a file, atomically. */
     public static void copy(ChunkTier chunks, PatchedManifest manifest, Path target) throws IOException {
-        Set<ChunkId> missing = new LinkedHashSet<>();
-        for (Manifest part : List.of(manifest.extents(), manifest.patches())) {
-            for (int i = 0; i < part.count(); i++) {
-                if (!chunks.seemsToHave(part.id(i))) {
-                    missing.add(part.id(i));
-                }
-            }
-        }
-        chunks.await(missing);
+        fetchUnless(chunks, manifest.extents(), chunks::seemsToHave);
+        fetchUnless(chunks, manifest.patches(), chunks::seemsToHave);
         PageRuns.materialise(manifest, chunks, target);
     }
 

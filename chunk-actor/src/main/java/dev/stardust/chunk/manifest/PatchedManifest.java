@@ -70,12 +70,11 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
                 throw new IllegalArgumentException("it has no trailer");
             }
             checkTrailer(source.fetch(all.id(trailer)));
-            Manifest.Builder extents = Manifest.builder(size);
             Manifest.Builder patches = Manifest.builder(size);
-            for (int i = 0; i < trailer; i++) {
-                (all.offset(i) < size ? extents : patches).add(all.offset(i) % size, all.length(i), all.id(i));
+            for (int i = all.firstEndingAfter(size); i < trailer; i++) {
+                patches.add(all.offset(i) - size, all.length(i), all.id(i));
             }
-            return new PatchedManifest(extents.build(), patches.build());
+            return new PatchedManifest(Manifest.builder(size).keep(all, 0, size).build(), patches.build());
         } catch (IllegalArgumentException e) {
             throw new CorruptChunkException("the saved memory " + root + " is damaged: " + e.getMessage());
         }
@@ -92,7 +91,7 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
     /** Stores this manifest and returns its root. Without patches, the result is a plain manifest. */
     public ChunkId write(ChunkSink sink) throws IOException {
         if (patches.count() == 0) {
-            return writeReadable(extents, sink);
+            return ManifestStore.write(extents, sink);
         }
         ByteBuffer trailer = ByteBuffer.allocateDirect(TRAILER_BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN)
@@ -102,27 +101,13 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
         ChunkId id = Blake3.hash(trailer);
         sink.put(id, trailer);
         long size = extents.sizeBytes();
-        return writeReadable(
+        return ManifestStore.write(
                 Manifest.builder(2 * size + TRAILER_BYTES)
                         .addAll(0, extents)
                         .addAll(size, patches)
                         .add(2 * size, TRAILER_BYTES, id)
                         .build(),
                 sink);
-    }
-
-    /** A manifest beyond the readers' limit could not be restored, and would block garbage collection. */
-    private static ChunkId writeReadable(Manifest manifest, ChunkSink sink) throws IOException {
-        long holes = 1
-                + IntStream.range(0, manifest.count())
-                        .filter(i -> manifest.offset(i) > (i == 0 ? 0 : manifest.end(i - 1)))
-                        .count();
-        if (manifest.count() + holes > ManifestStore.MAX_EXTENTS) {
-            throw new IOException(
-                    "the memory consists of more than " + ManifestStore.MAX_EXTENTS
-                            + " chunks and holes. Try 'snapshot create --type full', or save only the disks with '--type disk'");
-        }
-        return ManifestStore.write(manifest, sink);
     }
 
     /** Returns the chunks that {@link #readExtent} reads. */

@@ -6,6 +6,7 @@ import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.store.UnsupportedVersionException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
@@ -75,8 +76,20 @@ final class PieceFormat {
         return bytes.getInt(16);
     }
 
-    long length(int i) {
-        return bytes.getLong(HEADER_BYTES + i * ENTRY_BYTES);
+    /** Returns the length of an entry that starts at this offset within the piece. */
+    long checkedLength(int i, long at) throws CorruptChunkException {
+        long length = bytes.getLong(HEADER_BYTES + i * ENTRY_BYTES);
+        if (length < 1 || at > coveredBytes() || length > coveredBytes() - at) {
+            throw invalid("entry " + i + " of " + length + " bytes at offset " + at
+                    + " is empty or extends past the piece's end at " + coveredBytes());
+        }
+        return length;
+    }
+
+    void checkEnd(long at) throws CorruptChunkException {
+        if (at != coveredBytes()) {
+            throw invalid("its entries end at " + at + ", not at " + coveredBytes());
+        }
     }
 
     ChunkId id(int i) {
@@ -87,7 +100,7 @@ final class PieceFormat {
         return new CorruptChunkException("manifest piece " + id + " is invalid: " + what);
     }
 
-    /** Collects entries and encodes the pieces of one tree level. */
+    /** Collects the entries of one piece, and encodes it. */
     static final class Encoder {
         private final int level;
         private final ByteBuffer bytes =
@@ -97,14 +110,6 @@ final class PieceFormat {
 
         Encoder(int level) {
             this.level = level;
-        }
-
-        boolean isFull() {
-            return entries == MAX_ENTRIES;
-        }
-
-        boolean isEmpty() {
-            return entries == 0;
         }
 
         long coveredBytes() {
@@ -119,8 +124,7 @@ final class PieceFormat {
             covered += length;
         }
 
-        /** Returns the encoded piece. Call {@link #clear()} before starting the next one. */
-        ByteBuffer piece() {
+        byte[] piece() {
             int length = HEADER_BYTES + entries * ENTRY_BYTES;
             bytes.putInt(0, MAGIC);
             bytes.putShort(4, (short) VERSION);
@@ -129,12 +133,7 @@ final class PieceFormat {
             bytes.putLong(8, covered);
             bytes.putInt(16, entries);
             bytes.putInt(CRC_AT, crc(bytes.array(), length));
-            return bytes.duplicate().position(0).limit(length);
-        }
-
-        void clear() {
-            entries = 0;
-            covered = 0;
+            return Arrays.copyOf(bytes.array(), length);
         }
     }
 

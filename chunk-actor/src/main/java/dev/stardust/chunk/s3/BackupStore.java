@@ -6,7 +6,6 @@ import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.s3.BucketHealth.Activity;
-import dev.stardust.chunk.store.ChunkSource;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -16,7 +15,6 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.LongSummaryStatistics;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -202,28 +200,14 @@ public final class BackupStore {
      * hold back garbage collection since that {@link #create}.
      */
     public Written upload(BucketBackup backup, Source source, Progress progress) throws IOException {
-        ChunkSource pieces = id -> readPiece(source, id);
-        long total = ChunkBatches.forEach(backup, pieces, batch -> {});
-        LongSummaryStatistics done = new LongSummaryStatistics();
+        Source missingChunks = ids -> {
+            noteDamage(ids);
+            return readChunks(source, ids);
+        };
         try (PackWriter writer = new PackWriter(repository)) {
-            ChunkBatches.forEach(backup, pieces, batch -> {
-                List<ChunkId> missing = new ArrayList<>();
-                for (ChunkId id : batch) {
-                    if (repository.index().contains(id)) {
-                        done.accept(repository.index().locate(id).get(0).length());
-                    } else {
-                        missing.add(id);
-                    }
-                }
-                noteDamage(missing);
-                for (StoredChunk chunk : readChunks(source, missing)) {
-                    writer.add(chunk);
-                    done.accept(chunk.bytes().remaining());
-                }
-                progress.bytes(done.getSum(), Math.round(done.getAverage() * (double) total));
-            });
-            writer.flush();
-            return new Written(done.getSum(), writer.uploadedBytes(), warnings());
+            long bytes = new BackupUpload(repository, writer, id -> readPiece(source, id), missingChunks, progress)
+                    .run(backup);
+            return new Written(bytes, writer.uploadedBytes(), warnings());
         }
     }
 

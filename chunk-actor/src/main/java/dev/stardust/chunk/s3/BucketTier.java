@@ -401,4 +401,9 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         }
         repositories.values().forEach(PackRepository::close);
     }
+
+    /** Returns the memory that this process uses for the indexes of buckets. */
+    public static long indexBytes() {
+        return IdTable.ALLOCATED_BYTES.get();
+    }
 }

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
 import org.agrona.UnsafeApi;
@@ -21,6 +22,9 @@ final class IdTable implements AutoCloseable {
 
     /** Keeps a guest from choosing content that fills neighbouring slots. */
     private final long multiplier = ThreadLocalRandom.current().nextLong() | 1;
+
+    /** The memory of all tables of this process. */
+    static final AtomicLong ALLOCATED_BYTES = new AtomicLong();
 
     private long address;
     private long slots;
@@ -90,6 +94,7 @@ final class IdTable implements AutoCloseable {
         long count = Math.max(MIN_SLOTS, wantedSlots);
         address = UnsafeApi.allocateMemory(count * SLOT_BYTES);
         UnsafeApi.setMemory(address, count * SLOT_BYTES, (byte) 0);
+        ALLOCATED_BYTES.addAndGet((count - slots) * SLOT_BYTES);
         slots = count;
         size = 0;
         for (long at = old; at < oldEnd; at += SLOT_BYTES) {
@@ -133,6 +138,7 @@ final class IdTable implements AutoCloseable {
     @Override
     public void close() {
         UnsafeApi.freeMemory(address);
+        ALLOCATED_BYTES.addAndGet(-slots * SLOT_BYTES);
         address = 0;
         slots = 0;
         size = 0;

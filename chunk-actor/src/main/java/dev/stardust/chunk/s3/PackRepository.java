@@ -49,6 +49,7 @@ public final class PackRepository implements AutoCloseable {
     private final Executor threads;
     private final RandomGenerator random;
     private final PackIndex index = new PackIndex();
+    private final UploadedLeaves uploadedLeaves = new UploadedLeaves(index);
     private final BucketHealth health = new BucketHealth();
     private final AtomicLong listings = new AtomicLong();
 
@@ -352,6 +353,10 @@ public final class PackRepository implements AutoCloseable {
 
     PackIndex index() {
         return index;
+    }
+
+    UploadedLeaves uploadedLeaves() {
+        return uploadedLeaves;
     }
 
     BucketHealth health() {

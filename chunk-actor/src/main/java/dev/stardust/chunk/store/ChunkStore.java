@@ -389,6 +389,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
                     segments.finish();
                 } finally {
                     segments.close();
+                    index.close();
                     folderLock.close();
                 }
             }

@@ -41,6 +41,9 @@ public final class TierBalancer {
     private static final long DEVICE_RESERVE_BYTES = 256 << 20;
     private static final int MAX_QUEUED = 1 << 16;
 
+    /** The oldest chunks of a larger store are estimated from a sample. */
+    private static final int MAX_SAMPLES = 1 << 20;
+
     /** Lets the reader that has fetched a chunk read it. */
     private static final long MIN_STAY_S = 3;
 
@@ -264,10 +267,11 @@ public final class TierBalancer {
     }
 
     private void demoteOldest(SegmentDirectory directory, LongPredicate pinned) throws IOException {
+        int stride = Math.toIntExact(store.stats().chunks() / MAX_SAMPLES + 1);
         LongStream.Builder uses = LongStream.builder();
         for (int segment : mover.segments(directory)) {
             LongStream.of(mover.fingerprints(segment))
-                    .filter(pinned.negate())
+                    .filter(fingerprint -> fingerprint % stride == 0 && !pinned.test(fingerprint))
                     .map(this::lastUseS)
                     .forEach(uses);
         }
@@ -278,7 +282,7 @@ public final class TierBalancer {
         LongSupplier excess = () -> excessBytes(directory, limits.lowPercent());
         // Sizes are not known in advance, and the next tier may refuse chunks, so the cutoff advances in steps.
         for (long taken = 0; taken < oldestFirst.length && excess.getAsLong() > 0; ) {
-            taken = Math.min(oldestFirst.length, taken + Math.max(taken / 4, chunksFor(excess.getAsLong())));
+            taken = Math.min(oldestFirst.length, taken + Math.max(taken / 4, chunksFor(excess.getAsLong() / stride)));
             long cutoffS = oldestFirst[(int) taken - 1];
             demote(directory, pinned, cutoffS, excess);
             while (taken < oldestFirst.length && oldestFirst[(int) taken] == cutoffS) {
@@ -398,6 +402,21 @@ public final class TierBalancer {
 
     private File device(SegmentDirectory directory) {
         return directory.path(store.folder()).toFile();
+    }
+
+    /** Returns the memory that records when each chunk was last used. */
+    public long memoryBytes() {
+        return heat.memoryBytes();
+    }
+
+    /** Saves the times of use, and frees their memory. No pass may be running. */
+    public void close() throws IOException {
+        try {
+            saveHeat();
+        } finally {
+            tracksUse = false;
+            heat.clear();
+        }
     }
 
     /** Makes a running pass return after its current batch. */

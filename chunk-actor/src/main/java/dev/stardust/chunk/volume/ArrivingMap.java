@@ -31,10 +31,10 @@ public final class ArrivingMap implements AutoCloseable {
     public static Optional<ArrivingMap> open(Path path, ChunkId root) throws IOException {
         NativeFile file = NativeFile.openWrite(path);
         try {
-            NativeBuffer header = new NativeBuffer(ExtentMap.HEADER_BYTES);
-            file.read(0, header.address(), ExtentMap.HEADER_BYTES);
-            if (ExtentMap.isArriving(header.buffer(), root)) {
-                return Optional.of(new ArrivingMap(file, ExtentMap.count(header.buffer())));
+            NativeBuffer header = new NativeBuffer(ExtentFile.HEADER_BYTES);
+            file.read(0, header.address(), ExtentFile.HEADER_BYTES);
+            if (ExtentFile.isArriving(header.buffer(), root)) {
+                return Optional.of(new ArrivingMap(file, ExtentFile.count(header.buffer())));
             }
         } catch (IOException e) {
             file.close();
@@ -50,16 +50,16 @@ public final class ArrivingMap implements AutoCloseable {
             throw new IOException("the extent map " + file.path() + " no longer matches its disk");
         }
         place.buffer().putInt(0, at.segment()).putInt(4, at.offset());
-        file.write(ExtentMap.placeAt(extent), place.address(), 8);
+        file.write(ExtentFile.placeAt(extent), place.address(), 8);
         // Set the one-byte flag last, so that a reader that sees it also sees the complete location.
         place.buffer().put(0, (byte) 1);
-        file.write(ExtentMap.hereAt(extent), place.address(), 1);
+        file.write(ExtentFile.hereAt(extent), place.address(), 1);
     }
 
     /** Records that an extent's chunk has left this host. */
     void clear(int extent) throws IOException {
         place.buffer().put(0, (byte) 0);
-        file.write(ExtentMap.hereAt(extent), place.address(), 1);
+        file.write(ExtentFile.hereAt(extent), place.address(), 1);
     }
 
     @Override

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
+import org.agrona.collections.Long2LongHashMap;
 
 /**
  * The allocation bitmap of a delta file, in memory and on disk: records which blocks the file holds. Each map page is
@@ -15,14 +16,15 @@ final class BlockMap {
     private NativeFile file;
     private final DirtyBlocks present;
     private final DirtyBlocks changedPages;
-    private final long[] sequences;
+    /** The sequence number of each page that is in use. */
+    private final Long2LongHashMap sequences = new Long2LongHashMap(0);
+
     private final NativeBuffer page = new NativeBuffer(DeltaFormat.PAGE_BYTES);
 
     private BlockMap(NativeFile file, long sizeBytes) {
         this.file = file;
         present = new DirtyBlocks(DeltaFormat.blocks(sizeBytes));
-        sequences = new long[DeltaFormat.mapPages(sizeBytes)];
-        changedPages = new DirtyBlocks(sequences.length);
+        changedPages = new DirtyBlocks(DeltaFormat.mapPages(sizeBytes));
     }
 
     /** Writes the first page of an empty map into a new file. The other pages are holes until they are used. */
@@ -35,11 +37,11 @@ final class BlockMap {
      * first sector of an empty page is not zero, so a crash cannot tear it.
      */
     private void allocate(int p) throws IOException {
-        if (sequences[p] == 0) {
-            DeltaFormat.putMapPage(page.buffer(), p, 1, present.words());
+        if (sequences.get(p) == 0) {
+            DeltaFormat.putMapPage(page.buffer(), p, 1, null);
             file.write(DeltaFormat.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
             file.write(DeltaFormat.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
-            sequences[p] = 1;
+            sequences.put(p, 1);
         }
     }
 
@@ -52,7 +54,7 @@ final class BlockMap {
         BlockMap map = new BlockMap(file, sizeBytes);
         NativeBuffer second = new NativeBuffer(DeltaFormat.PAGE_BYTES);
         boolean mended = false;
-        for (int p = 0; p < map.sequences.length; p++) {
+        for (int p = 0; p < map.changedPages.size(); p = map.nextUsedPage(p)) {
             long a = map.read(p, 0, map.page);
             long b = map.read(p, 1, second);
             if (a == 0 && b == 0 && !(p > 0 && isHole(map.page) && isHole(second))) {
@@ -60,8 +62,10 @@ final class BlockMap {
                         file.path() + " is damaged: both copies of map page " + p + " are invalid");
             }
             NativeBuffer newer = a >= b ? map.page : second;
-            DeltaFormat.readMapPage(newer.buffer(), p, map.present.words());
-            map.sequences[p] = Math.max(a, b);
+            if (a > 0 || b > 0) {
+                DeltaFormat.readMapPage(newer.buffer(), p, map.present);
+                map.sequences.put(p, Math.max(a, b));
+            }
             if (mend && a != b) {
                 file.write(DeltaFormat.mapPosition(p, a >= b ? 1 : 0), newer.address(), DeltaFormat.PAGE_BYTES);
                 mended = true;
@@ -71,6 +75,15 @@ final class BlockMap {
             file.sync();
         }
         return map;
+    }
+
+    /** Skips the pages that are holes, so that the time to open a disk does not depend on its size. */
+    private int nextUsedPage(int after) throws IOException {
+        if (after + 1 == changedPages.size()) {
+            return after + 1;
+        }
+        long position = file.nextData(DeltaFormat.mapPosition(after + 1, 0));
+        return (int) Math.min(changedPages.size(), Math.max(after + 1, (position / DeltaFormat.PAGE_BYTES - 1) / 2));
     }
 
     private static boolean isHole(NativeBuffer page) {
@@ -105,27 +118,30 @@ final class BlockMap {
         for (long p = from / DeltaFormat.PAGE_BLOCKS; p * DeltaFormat.PAGE_BLOCKS < to; p++) {
             allocate((int) p);
         }
-        for (long b = from; b < to; b++) {
-            if (!present.contains(b)) {
-                present.add(b);
-                changedPages.add(b / DeltaFormat.PAGE_BLOCKS);
-            }
-        }
+        noteChanges(from, to, true);
+        present.addRange(from, to);
     }
 
     /** Notes that blocks {@code from}..{@code to}-1 are no longer here. */
     synchronized void remove(long from, long to) {
-        for (long b = from; b < to; b++) {
-            if (present.contains(b)) {
-                present.remove(b);
-                changedPages.add(b / DeltaFormat.PAGE_BLOCKS);
+        noteChanges(from, to, false);
+        present.removeRange(from, to);
+    }
+
+    private void noteChanges(long from, long to, boolean wanted) {
+        for (long b = from; b < to; ) {
+            long p = b / DeltaFormat.PAGE_BLOCKS;
+            long end = Math.min(to, (p + 1) * DeltaFormat.PAGE_BLOCKS);
+            if (present.contains(b) != wanted || present.runEnd(b, end) < end) {
+                changedPages.add(p);
             }
+            b = end;
         }
     }
 
     /** Makes the map durable. The data of the blocks that it lists must already be durable. */
     void commit() throws IOException {
-        if (changedPages.count() == 0) {
+        if (changedPages.isEmpty()) {
             return;
         }
         writeChanged(1, 0);
@@ -135,10 +151,10 @@ final class BlockMap {
     }
 
     private void writeChanged(int step, int copy) throws IOException {
-        for (long p = changedPages.next(0); p < sequences.length; p = changedPages.next(p + 1)) {
+        for (long p = changedPages.next(0); p < changedPages.size(); p = changedPages.next(p + 1)) {
             int i = (int) p;
-            sequences[i] += step;
-            DeltaFormat.putMapPage(page.buffer(), i, sequences[i], present.words());
+            sequences.put(i, sequences.get(i) + step);
+            DeltaFormat.putMapPage(page.buffer(), i, sequences.get(i), present.page(i));
             file.write(DeltaFormat.mapPosition(i, copy), page.address(), DeltaFormat.PAGE_BYTES);
         }
     }

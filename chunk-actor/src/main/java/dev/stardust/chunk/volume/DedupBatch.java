@@ -26,9 +26,15 @@ public record DedupBatch(long id, int ground, int top, int generation, List<Inte
 
     /** Returns the members of {@code blocks} that lie in the batch's regions. */
     DirtyBlocks within(DirtyBlocks blocks) {
-        DirtyBlocks selected = new DirtyBlocks(blocks.size());
-        regions.forEach(region -> selected.addRange((long) region * REGION_BLOCKS, (region + 1L) * REGION_BLOCKS));
+        DirtyBlocks selected = blocks(blocks.size());
         selected.retainAll(blocks);
+        return selected;
+    }
+
+    /** Returns all blocks of the batch's regions, for a disk with this many blocks. */
+    DirtyBlocks blocks(long count) {
+        DirtyBlocks selected = new DirtyBlocks(count);
+        regions.forEach(region -> selected.addRange((long) region * REGION_BLOCKS, (region + 1L) * REGION_BLOCKS));
         return selected;
     }
 }

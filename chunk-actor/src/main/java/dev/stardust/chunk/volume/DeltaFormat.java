@@ -124,15 +124,14 @@ final class DeltaFormat {
         return new Header(size, ChunkId.get(b, 32), encrypted ? FileKey.get(b, KEY_AT) : null);
     }
 
-    /** Makes map page {@code page} from the bitmap of all blocks. */
+    /** Encodes a map page. {@code words} is null for an empty one. */
     static void putMapPage(ByteBuffer b, int page, long sequence, long[] words) {
         clear(b);
         b.putInt(0, MAP_MAGIC);
         b.putInt(4, page);
         b.putLong(8, sequence);
-        int first = page * PAGE_WORDS;
-        for (int i = 0; i < PAGE_WORDS && first + i < words.length; i++) {
-            b.putLong(BITMAP_AT + 8 * i, words[first + i]);
+        for (int i = 0; words != null && i < words.length; i++) {
+            b.putLong(BITMAP_AT + 8 * i, words[i]);
         }
         b.putInt(MAP_CRC_AT, crc(b, MAP_CRC_AT));
     }
@@ -144,10 +143,14 @@ final class DeltaFormat {
     }
 
     /** Copies a valid map page into the bitmap of all blocks. */
-    static void readMapPage(ByteBuffer b, int page, long[] words) {
-        int first = page * PAGE_WORDS;
-        for (int i = 0; i < PAGE_WORDS && first + i < words.length; i++) {
-            words[first + i] = b.getLong(BITMAP_AT + 8 * i);
+    static void readMapPage(ByteBuffer b, int page, DirtyBlocks blocks) {
+        long[] words = null;
+        for (int i = 0; i < PAGE_WORDS && (long) page * PAGE_BLOCKS + 64L * i < blocks.size(); i++) {
+            long word = b.getLong(BITMAP_AT + 8 * i);
+            if (word != 0) {
+                words = words == null ? blocks.allocatedPage(page) : words;
+                words[i] = word;
+            }
         }
     }
 

@@ -37,10 +37,15 @@ public final class DeltaVolume implements Volume {
     /** Bytes of a block. */
     public static final int BLOCK_BYTES = DeltaFormat.BLOCK_BYTES;
 
-    /** The maximum size of a writable disk. */
-    public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 16;
+    /** The maximum size of a writable disk: 8 TiB. */
+    public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 8;
 
     private static final long FREED_BYTES = 32 << 20;
+    private static final long MAP_PAGE_SPAN_BYTES = (long) DeltaFormat.PAGE_BLOCKS * BLOCK_BYTES;
+
+    /** From this length on, zeros over a hole of the base are not recorded. A guest may discard a whole empty disk. */
+    private static final long LONG_DISCARD_BYTES = 16 << 20;
+
     private static final RetryPolicy LOCK_WAIT = RetryPolicy.FAST.withinSeconds(2);
 
     private NativeFile file;
@@ -285,10 +290,14 @@ public final class DeltaVolume implements Volume {
     public synchronized void zero(long offset, long length) throws IOException {
         Objects.checkFromIndexSize(offset, /* size= */ length, /* length= */ sizeBytes);
         checkWritable();
-        if (length > 0) {
-            copyUpEdges(offset, length);
-            zeroData(offset, length);
-            noteWritten(offset, length);
+        for (long at = offset, end = offset + length; at < end; ) {
+            long count = Math.min(end - at, MAP_PAGE_SPAN_BYTES - at % MAP_PAGE_SPAN_BYTES);
+            if (count < LONG_DISCARD_BYTES || run(at, count) != -count || base.extent(at, count) != -count) {
+                copyUpEdges(at, count);
+                zeroData(at, count);
+                noteWritten(at, count);
+            }
+            at += count;
         }
     }
 
@@ -482,8 +491,10 @@ public final class DeltaVolume implements Volume {
      * closing frees the space.
      */
     synchronized void keepOnlyBlockMap(DirtyBlocks written) throws IOException {
-        for (BlockRange range : written.ranges(0, written.size())) {
-            map.add(range.from(), range.to());
+        for (long b = written.next(0); b < written.size(); b = written.next(b)) {
+            long end = written.runEnd(b, written.size());
+            map.add(b, end);
+            b = end;
         }
         file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
         // copies.

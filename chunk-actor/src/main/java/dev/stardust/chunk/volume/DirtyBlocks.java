@@ -5,57 +5,108 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** A set of block numbers, as a bitmap. Not thread safe. */
-final class DirtyBlocks {
-    private final long[] words;
+/**
+ * A set of block numbers, as a bitmap whose pages are allocated when they get their first member. Not thread safe.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class DirtyBlocks {
+    private static final int PAGE_WORDS = DeltaFormat.PAGE_WORDS;
+    private static final int PAGE_BLOCKS = DeltaFormat.PAGE_BLOCKS;
+
     private final long blocks;
+    private long[][] pages = new long[0][];
 
     /** An empty set of numbers below {@code blocks}. */
-    DirtyBlocks(long blocks) {
+    public DirtyBlocks(long blocks) {
         this.blocks = blocks;
-        words = new long[Math.toIntExact((blocks + 63) / 64)];
+    }
+
+    /** Returns the words of a page, with its first block in the lowest bit, or null if it has never had a member. */
+    long[] page(long number) {
+        return number < pages.length ? pages[(int) number] : null;
+    }
+
+    /** Returns the words of a page for a change. */
+    long[] allocatedPage(long number) {
+        if (number >= pages.length) {
+            pages = Arrays.copyOf(pages, Math.toIntExact(number + 1 + number / 8));
+        }
+        if (pages[(int) number] == null) {
+            pages[(int) number] =
+                    new long[(int) Math.min(PAGE_WORDS, (blocks - number * PAGE_BLOCKS + Long.SIZE - 1) / Long.SIZE)];
+        }
+        return pages[(int) number];
+    }
+
+    private static int word(long block) {
+        return (int) (block % PAGE_BLOCKS / Long.SIZE);
     }
 
     boolean contains(long block) {
-        return (words[(int) (block >>> 6)] & 1L << block) != 0;
+        long[] page = block < blocks ? page(block / PAGE_BLOCKS) : null;
+        return page != null && (page[word(block)] & 1L << block) != 0;
     }
 
-    void add(long block) {
-        words[(int) (block >>> 6)] |= 1L << block;
-    }
-
-    void remove(long block) {
-        words[(int) (block >>> 6)] &= ~(1L << block);
+    public void add(long block) {
+        addRange(block, block + 1);
     }
 
     /** Adds the numbers of a range that are below its size. */
-    void addRange(long from, long to) {
-        for (long b = from; b < Math.min(to, blocks); b++) {
-            add(b);
+    public void addRange(long from, long to) {
+        long limit = Math.min(to, blocks);
+        for (long b = from; b < limit; b = nextWord(b)) {
+            allocatedPage(b / PAGE_BLOCKS)[word(b)] |= mask(b, limit);
         }
     }
 
-    /** Adds the members of another set that are below its size. */
-    void addAll(DirtyBlocks other) {
-        for (int i = 0; i < Math.min(words.length, other.words.length); i++) {
-            words[i] |= other.words[i];
+    void removeRange(long from, long to) {
+        long limit = Math.min(to, blocks);
+        for (long b = nextBit(from, 0, limit); b < limit; b = nextBit(nextWord(b), 0, limit)) {
+            page(b / PAGE_BLOCKS)[word(b)] &= ~mask(b, limit);
         }
-        if (blocks % Long.SIZE != 0) {
-            words[words.length - 1] &= (1L << blocks) - 1;
+    }
+
+    private static long nextWord(long block) {
+        return (block | (Long.SIZE - 1)) + 1;
+    }
+
+    /** Returns the bits of one word from {@code from} on that are below {@code limit}. */
+    private static long mask(long from, long limit) {
+        return -1L << from & (limit >= nextWord(from) ? -1L : (1L << limit) - 1);
+    }
+
+    /** Adds the members of another set that are below its size. */
+    public void addAll(DirtyBlocks other) {
+        for (long p = 0; p < other.pages.length && p * PAGE_BLOCKS < blocks; p++) {
+            long[] theirs = other.page(p);
+            for (int i = 0; theirs != null && i < theirs.length; i++) {
+                long first = p * PAGE_BLOCKS + (long) i * Long.SIZE;
+                if (theirs[i] != 0 && first < blocks) {
+                    allocatedPage(p)[i] |= theirs[i] & mask(first, blocks);
+                }
+            }
         }
     }
 
     /** Keeps only the members of another set of the same size. */
     void retainAll(DirtyBlocks other) {
-        for (int i = 0; i < words.length; i++) {
-            words[i] &= other.words[i];
+        for (int p = 0; p < pages.length; p++) {
+            if (other.page(p) == null) {
+                pages[p] = null;
+            }
+            for (int i = 0; pages[p] != null && i < pages[p].length; i++) {
+                pages[p][i] &= other.pages[p][i];
+            }
         }
     }
 
     /** Removes the members of another set of the same size. */
     void removeAll(DirtyBlocks other) {
-        for (int i = 0; i < words.length; i++) {
-            words[i] &= ~other.words[i];
+        for (int p = 0; p < Math.min(pages.length, other.pages.length); p++) {
+            for (int i = 0; pages[p] != null && other.pages[p] != null && i < pages[p].length; i++) {
+                pages[p][i] &= ~other.pages[p][i];
+            }
         }
     }
 
@@ -72,7 +123,7 @@ final class DirtyBlocks {
     }
 
     /** Returns the exclusive upper bound of the block numbers. */
-    long size() {
+    public long size() {
         return blocks;
     }
 
@@ -80,8 +131,12 @@ final class DirtyBlocks {
      * The first member at or after {@code from}; the number of blocks when there is none. This may scan the whole bitmap,
      * so a loop must continue from the result.
      */
-    long next(long from) {
+    public long next(long from) {
         return nextBit(from, 0, blocks);
+    }
+
+    public boolean isEmpty() {
+        return next(0) == blocks;
     }
 
     /** Returns whether a number from {@code from} up to, but not including, {@code to} is a member. */
@@ -91,23 +146,26 @@ final class DirtyBlocks {
     }
 
     /** Returns where the run of members, or of other numbers, that starts at {@code from} ends; at most {@code limit}. */
-    long runEnd(long from, long limit) {
+    public long runEnd(long from, long limit) {
         return nextBit(from, contains(from) ? -1L : 0, Math.min(limit, blocks));
     }
 
     private long nextBit(long from, long flip, long limit) {
-        if (from >= limit) {
-            return limit;
-        }
-        int i = (int) (from >>> 6);
-        long word = (words[i] ^ flip) & -1L << from;
-        while (word == 0) {
-            if ((long) ++i << 6 >= limit) {
-                return limit;
+        for (long at = from; at < limit; ) {
+            long number = at / PAGE_BLOCKS;
+            long[] page = page(number);
+            if (page == null && (flip != 0 || number >= pages.length)) {
+                return flip != 0 ? at : limit;
             }
-            word = words[i] ^ flip;
+            for (int i = word(at); page != null && i < page.length && at < limit; i++, at = nextWord(at)) {
+                long found = (page[i] ^ flip) & -1L << at;
+                if (found != 0) {
+                    return Math.min(limit, (at & -Long.SIZE) + Long.numberOfTrailingZeros(found));
+                }
+            }
+            at = (number + 1) * PAGE_BLOCKS;
         }
-        return Math.min(limit, ((long) i << 6) + Long.numberOfTrailingZeros(word));
+        return limit;
     }
 
     long count(long from, long to) {
@@ -116,32 +174,34 @@ final class DirtyBlocks {
                 .sum();
     }
 
-    long count() {
-        long n = 0;
-        for (long w : words) {
-            n += Long.bitCount(w);
+    public long count() {
+        long count = 0;
+        for (long[] page : pages) {
+            for (int i = 0; page != null && i < page.length; i++) {
+                count += Long.bitCount(page[i]);
+            }
         }
-        return n;
+        return count;
     }
 
-    void clear() {
-        Arrays.fill(words, 0);
+    public void clear() {
+        pages = new long[0][];
     }
 
     DirtyBlocks copy() {
         DirtyBlocks copy = new DirtyBlocks(blocks);
-        System.arraycopy(words, 0, copy.words, 0, words.length);
+        copy.pages = Arrays.stream(pages)
+                .map(page -> page == null ? null : page.clone())
+                .toArray(long[][]::new);
         return copy;
     }
 
     void forEach(LongConsumer consumer) {
-        for (long b = next(0); b < blocks; b = next(b + 1)) {
-            consumer.accept(b);
+        for (long b = next(0); b < blocks; ) {
+            for (long end = runEnd(b, blocks); b < end; b++) {
+                consumer.accept(b);
+            }
+            b = next(b);
         }
-    }
-
-    /** The words of the bitmap, block 0 in the lowest bit of the first. */
-    long[] words() {
-        return words;
     }
 }

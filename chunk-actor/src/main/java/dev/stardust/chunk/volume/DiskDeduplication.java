@@ -18,8 +18,11 @@ import java.util.concurrent.TimeUnit;
  * <p>Internal: not part of the supported API.
  */
 public final class DiskDeduplication {
-    /** The node holds an overlay's manifest in memory. At this size, about 32 GiB, the overlay takes no new blocks. */
-    static final int MAX_EXTENTS = 1 << 20;
+    /** At this size, about 2 TiB, the overlay takes no new blocks. */
+    static final int MAX_EXTENTS = 1 << 26;
+
+    /** About the most entries of an overlay's manifest and map that a pass rewrites. Larger ones share the rest. */
+    static final int REWRITTEN_EXTENTS = 1 << 16;
 
     /** Limits one query for extents. The upper layers scan the whole range, even if the result is one chunk. */
     private static final int SCAN_BLOCKS = 4096;
@@ -101,9 +104,10 @@ public final class DiskDeduplication {
     private void sweep() throws IOException {
         deleteInactive();
         if (!swept && disk.chunks().overlayExtents() > 0) {
+            DirtyBlocks overlay = disk.chunks().overlayBlocks();
             synchronized (disk) {
                 for (DeltaVolume layer : disk.deltas()) {
-                    DirtyBlocks moved = disk.chunks().overlayBlocks();
+                    DirtyBlocks moved = overlay.copy();
                     moved.removeAll(layer.present());
                     layer.discardBlocks(moved.ranges(0, moved.size()));
                 }
@@ -127,12 +131,13 @@ public final class DiskDeduplication {
         int extents = disk.chunks().overlayExtents();
         DirtyBlocks stale = disk.deltaBlocks();
         DirtyBlocks data = withData(disk, stale);
-        stale.retainAll(disk.chunks().overlayBlocks());
+        stale.retainAll(disk.chunks().overlayBlocksAmong(stale));
         DirtyBlocks pending = stale.copy();
         if (extents < MAX_EXTENTS) {
             pending.addAll(data);
         }
-        long budget = Math.min(maxBytes, Math.max(USUAL_BYTES, extents * USUAL_BYTES_PER_EXTENT));
+        int rewritten = Math.min(extents, REWRITTEN_EXTENTS);
+        long budget = Math.min(maxBytes, Math.max(USUAL_BYTES, rewritten * USUAL_BYTES_PER_EXTENT));
         long gain = 0;
         List<Integer> regions = new ArrayList<>();
         for (long b = pending.next(0); b < pending.size() && regions.size() < MAX_REGIONS; ) {
@@ -147,7 +152,7 @@ public final class DiskDeduplication {
             }
             b = pending.next(to);
         }
-        long worthwhile = Math.min(extents * MIN_BYTES_PER_EXTENT, maxBytes == 0 ? Long.MAX_VALUE : maxBytes / 2);
+        long worthwhile = Math.min(rewritten * MIN_BYTES_PER_EXTENT, maxBytes == 0 ? Long.MAX_VALUE : maxBytes / 2);
         return gain < Math.max(MIN_BYTES, worthwhile) ? List.of() : regions;
     }
 
@@ -182,7 +187,8 @@ public final class DiskDeduplication {
             }
             NativeFile.syncDirectory(disk.layerFiles().delta().getParent());
             deleteInactive();
-            DirtyBlocks stored = disk.chunks().overlayBlocks();
+            DirtyBlocks stored =
+                    disk.chunks().overlayBlocksAmong(selected.batch.blocks(DeltaFormat.blocks(disk.sizeBytes())));
             List<Integer> regions = selected.batch.regions();
             for (int i = 0; i < regions.size() && isValid(selected); i += FREED_REGIONS) {
                 writeBack();

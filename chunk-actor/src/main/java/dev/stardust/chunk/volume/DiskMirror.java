@@ -1,6 +1,5 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 
 /** Copies a disk that is in use into one new layer on a larger manifest, in the files of a {@link DiskRebase}. */
@@ -12,26 +11,21 @@ final class DiskMirror {
 
     private final MachineDisk disk;
     private final DeltaVolume copy;
-    private final NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
+
+    private final ExtentMap ground;
+    private final ExtentMap target;
     private DirtyBlocks pending;
 
     DiskMirror(MachineDisk disk, DeltaVolume copy, ExtentMap ground, ExtentMap target) {
         this.disk = disk;
         this.copy = copy;
         pending = new DirtyBlocks(DeltaFormat.blocks(disk.sizeBytes()));
-        addDifferent(ground, target);
-        addDifferent(target, ground);
+        this.ground = ground;
+        this.target = target;
     }
 
     private void addDifferent(ExtentMap one, ExtentMap other) {
-        for (int i = 0; i < one.count(); i++) {
-            int k = other.firstEndingAfter(one.offset(i));
-            if (k == other.count()
-                    || other.offset(k) != one.offset(i)
-                    || !other.id(k).equals(one.id(i))) {
-                changed(one.offset(i), one.length(i));
-            }
-        }
+        one.forEachNotIn(other, i -> changed(one.offset(i), one.length(i)));
     }
 
     /** Notes a range that has to be copied. */
@@ -47,7 +41,12 @@ final class DiskMirror {
 
     /** Copies until few blocks remain. */
     void preCopy() throws IOException {
-        disk.forEachWritten(number -> changed(number * DeltaVolume.BLOCK_BYTES, 1));
+        addDifferent(ground, target);
+        addDifferent(target, ground);
+        DirtyBlocks unsealed = disk.unsealedBlocks();
+        synchronized (this) {
+            pending.addAll(unsealed);
+        }
         long copied = Long.MAX_VALUE;
         for (int round = 0; round < MAX_ROUNDS && copied > FEW_BLOCKS; round++) {
             copied = copyPending();
@@ -57,10 +56,7 @@ final class DiskMirror {
     /** Durably copies the pending blocks, and returns their number. */
     long copyPending() throws IOException {
         DirtyBlocks blocks = drain();
-        for (long number = blocks.next(0); number < blocks.size(); number = blocks.next(number + 1)) {
-            disk.transfer().read(number, 1, block.address());
-            copy.writeBlock(number, block.address());
-        }
+        disk.transfer().copy(blocks, copy);
         copy.flush();
         return blocks.count();
     }

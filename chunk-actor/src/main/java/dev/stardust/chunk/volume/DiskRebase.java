@@ -1,10 +1,8 @@
 package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.file.AtomicWrite;
@@ -32,18 +30,17 @@ public final class DiskRebase {
      * Rebases a disk onto the manifest {@code root}. Bytes beyond the disk's old end are those of that manifest.
      *
      * @param chunks the chunks of both manifests
-     * @param store this host's store, which the new extent map points into
+     * @param maps this host's extent maps
      * @throws IOException if the manifest is smaller than the disk, or a machine uses the disk
      */
-    public static void onto(DiskLayers disk, ChunkId root, ChunkTier chunks, ChunkStore store) throws IOException {
-        prepare(disk, root, chunks, store);
+    public static void onto(DiskLayers disk, ChunkId root, ChunkTier chunks, SharedMaps maps) throws IOException {
+        prepare(disk, root, chunks, maps);
         finish(disk.extents(), disk.delta());
     }
 
     /** Writes and commits the new files, and leaves the old ones in place. */
-    static void prepare(DiskLayers disk, ChunkId root, ChunkTier chunks, ChunkStore store) throws IOException {
-        Manifest ground =
-                ManifestStore.read(ExtentMap.open(disk.extents(disk.ground())).manifest(), chunks);
+    static void prepare(DiskLayers disk, ChunkId root, ChunkTier chunks, SharedMaps maps) throws IOException {
+        Manifest ground = ExtentMap.open(disk.extents(disk.ground())).readManifest(chunks);
         Manifest target = ManifestStore.read(root, chunks);
         if (target.sizeBytes() < ground.sizeBytes()) {
             throw new IOException(
@@ -54,19 +51,14 @@ public final class DiskRebase {
         try (MachineDisk old = MachineDisk.open(disk, MachineDisk.Ground.of(chunks), MachineDisk.Use.READ)) {
             try (DeltaVolume copy = DeltaVolume.open(delta, ManifestVolume.of(target, chunks), root)
                     .leavingHeadroom()) {
-                DirtyBlocks different = new DirtyBlocks(DeltaFormat.blocks(target.sizeBytes()));
-                old.forEachWritten(different::add);
+                DirtyBlocks different = new DirtyBlocks(DeltaFormat.blocks(ground.sizeBytes()));
+                different.addAll(old.unsealedBlocks());
                 VolumeDiff.addDifferent(ground, target, different);
                 VolumeDiff.addDifferent(target, ground, different);
-                NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
-                long end = DeltaFormat.blocks(ground.sizeBytes());
-                for (long number = different.next(0); number < end; number = different.next(number + 1)) {
-                    old.readBlock(number, block.address());
-                    copy.writeBlock(number, block.address());
-                }
+                old.transfer().copy(different, copy);
                 copy.flush();
             }
-            ExtentMap.writeArriving(with(disk.extents(), NEW), target, root, store);
+            maps.writeNext(nextExtents(disk), target, root);
             commit(disk);
         } finally {
             Files.deleteIfExists(delta);

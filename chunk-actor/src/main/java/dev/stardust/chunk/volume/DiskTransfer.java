@@ -4,7 +4,6 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
-import java.util.BitSet;
 import java.util.List;
 
 /**
@@ -14,6 +13,7 @@ import java.util.List;
  */
 public final class DiskTransfer {
     private static final int BLOCK_BYTES = DeltaFormat.BLOCK_BYTES;
+    private static final int COPIED_BLOCKS = 64;
     private static final RetryPolicy FETCH_WAIT = RetryPolicy.FAST.withinSeconds(60);
 
     private final MachineDisk disk;
@@ -37,51 +37,28 @@ public final class DiskTransfer {
      *
      * @param copy what {@link #chunks} has returned for this disk; null if the copy has only the original manifest
      */
-    public BitSet blocksBeyond(DiskChunks copy) {
+    public DirtyBlocks blocksBeyond(DiskChunks copy) {
         synchronized (maintenanceLock) {
             if (chunks().equals(copy)) {
                 return deltaBlocks();
             }
-            return toBitSet(written());
+            return disk.writtenBlocks();
         }
     }
 
     /** Counts the blocks that may differ from the disk's original manifest, without holes. */
     public long countWrittenData() throws IOException {
-        return DiskDeduplication.withData(disk, written()).count();
+        return DiskDeduplication.withData(disk, disk.writtenBlocks()).count();
     }
 
     /** Counts the given blocks that are not holes. */
-    public long countData(BitSet blocks) throws IOException {
-        return DiskDeduplication.withData(disk, fromBitSet(blocks)).count();
-    }
-
-    private DirtyBlocks fromBitSet(BitSet blocks) {
-        DirtyBlocks same = new DirtyBlocks(DeltaFormat.blocks(disk.sizeBytes()));
-        for (int first = blocks.nextSetBit(0); first >= 0; ) {
-            int end = blocks.nextClearBit(first);
-            same.addRange(first, end);
-            first = blocks.nextSetBit(end);
-        }
-        return same;
-    }
-
-    private DirtyBlocks written() {
-        DirtyBlocks written = new DirtyBlocks(DeltaFormat.blocks(disk.sizeBytes()));
-        disk.forEachWritten(written::add);
-        return written;
-    }
-
-    private static BitSet toBitSet(DirtyBlocks blocks) {
-        if (blocks.next(Integer.MAX_VALUE) < blocks.size()) {
-            throw new IllegalStateException("cannot move a disk that has data beyond its first 8 TiB");
-        }
-        return BitSet.valueOf(blocks.words());
+    public long countData(DirtyBlocks blocks) throws IOException {
+        return DiskDeduplication.withData(disk, blocks).count();
     }
 
     /** Returns the blocks that hide the disk's chunks. */
-    public BitSet deltaBlocks() {
-        return toBitSet(disk.deltaBlocks());
+    public DirtyBlocks deltaBlocks() {
+        return disk.deltaBlocks();
     }
 
     /** Returns how many of these blocks, from the first on, are holes. */
@@ -104,10 +81,33 @@ public final class DiskTransfer {
         });
     }
 
+    /** Writes blocks to a delta that is at least as large. Blocks of zeros take no space there. */
+    void copy(DirtyBlocks blocks, DeltaVolume target) throws IOException {
+        NativeBuffer run = new NativeBuffer(COPIED_BLOCKS * BLOCK_BYTES);
+        for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b)) {
+            int count = (int) (blocks.runEnd(b, b + COPIED_BLOCKS) - b);
+            read(b, count, run.address());
+            for (int from = 0, to = 1; from < count; from = to++) {
+                boolean zero = NativeBuffer.isZero(run.address() + (long) from * BLOCK_BYTES, BLOCK_BYTES);
+                while (to < count
+                        && NativeBuffer.isZero(run.address() + (long) to * BLOCK_BYTES, BLOCK_BYTES) == zero) {
+                    to++;
+                }
+                long offset = (b + from) * BLOCK_BYTES;
+                int length = (int) Math.min((long) (to - from) * BLOCK_BYTES, target.sizeBytes() - offset);
+                if (zero) {
+                    target.zero(offset, length);
+                } else {
+                    target.write(offset, run.address() + (long) from * BLOCK_BYTES, length);
+                }
+            }
+            b += count;
+        }
+    }
+
     /** Removes blocks from the deltas, so that they read as in the chunks again. */
-    public void revert(BitSet blocks) throws IOException {
-        DirtyBlocks reverted = fromBitSet(blocks);
-        List<DeltaVolume.BlockRange> ranges = reverted.ranges(0, reverted.size());
+    public void revert(DirtyBlocks blocks) throws IOException {
+        List<DeltaVolume.BlockRange> ranges = blocks.ranges(0, blocks.size());
         synchronized (disk) {
             for (DeltaVolume layer : disk.deltas()) {
                 layer.discardBlocks(ranges);

@@ -2,78 +2,65 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.chunk.FastCdc;
-import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.store.AtomicFile;
-import dev.stardust.chunk.store.ChunkLocation;
-import dev.stardust.chunk.store.ChunkMissingException;
+import dev.stardust.chunk.manifest.ManifestPart;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.UnsupportedVersionException;
-import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
-import java.lang.invoke.VarHandle;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.util.Optional;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
 import java.util.UUID;
-import java.util.zip.CRC32C;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.IntConsumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
- * Maps each extent of a disk to its chunk's location in this host's segment files. The node writes the file, and the
- * worker that serves the disk reads it. It is memory-mapped, so it uses no heap and the worker sees the updates that
- * an {@link ArrivingMap} makes during lazy loading. Little-endian, except for the UUID.
- *
- * <pre>
- *   0  magic "SDEXTENT"                      entry, 56 bytes, ascending, not overlapping
- *   8  version                                0  offset in the disk
- *  12  number of entries n                    8  length, 1..65536
- *  16  disk size in bytes                    12  segment number
- *  24  store UUID, 16 bytes                  16  offset of the record in the segment
- *  40  root id of the manifest, 32 bytes     20  1 once the chunk is here, else 0; version 1 may leave it out
- *  72  zeros                                 24  chunk id, 32 bytes
- *  92  CRC32C of all other bytes; version 2 excludes bytes 12 to 23 of each entry
- *  96  n entries
- * </pre>
+ * Maps each extent of a disk to its chunk's location in this host's segment files. The node writes the map, and the
+ * worker that serves the disk reads it. It is one {@link ExtentFile} or, for a large manifest, a {@link PartTable} whose
+ * parts are opened when they are first read. If that fails, the accessors throw {@link UncheckedIOException}.
  */
 public final class ExtentMap implements Extents {
-    private static final long MAGIC = 0x544E455458454453L;
-
-    /** The format version of a map whose chunks are all on this host. */
-    private static final int WHOLE = 1;
-
-    /** The format version of a map that the node updates when chunks are fetched or moved. */
-    private static final int ARRIVING = 2;
-
-    static final int HEADER_BYTES = 96;
-    private static final int ENTRY_BYTES = 56;
-    private static final int CRC_AT = 92;
-
-    /** Offsets within an entry: the location (segment and record offset), the present flag and the chunk id. */
-    private static final int PLACE_AT = 12;
-
-    private static final int HERE_AT = 20;
-    private static final int ID_AT = 24;
-
-    private final ByteBuffer bytes;
-    private final int count;
+    private final ChunkId root;
+    private final UUID store;
     private final long sizeBytes;
-
-    /** The file, if the bytes are a copy and not a mapping; otherwise null. */
-    private final Path copied;
-
     private final boolean linked;
 
-    private ExtentMap(ByteBuffer bytes, Path copied, boolean linked) {
-        this.linked = linked;
-        this.copied = copied;
-        this.bytes = bytes;
-        count = count(bytes);
+    /** Null if the map is one file. */
+    private final Path partDirectory;
+
+    private final List<ManifestPart> parts;
+    private final int[] firsts;
+    private final long[] ends;
+    private final AtomicReferenceArray<ExtentFile> files;
+
+    private ExtentMap(Path file) throws IOException {
+        ByteBuffer bytes = ExtentFile.map(file);
+        UnsupportedVersionException.check(file, bytes.getInt(8), PartTable.VERSION);
+        root = ChunkId.get(bytes, 40);
+        store = ExtentFile.store(bytes);
         sizeBytes = bytes.getLong(16);
+        linked = Files.isSymbolicLink(file);
+        if (bytes.getInt(8) == PartTable.VERSION) {
+            partDirectory = PartTable.partsOf(file.toRealPath().getParent());
+            parts = PartTable.read(bytes, file);
+            files = new AtomicReferenceArray<>(parts.size());
+        } else {
+            ExtentFile whole = ExtentFile.of(bytes, file);
+            partDirectory = null;
+            parts = List.of(new ManifestPart(root, 0, whole.count(), sizeBytes));
+            files = new AtomicReferenceArray<>(new ExtentFile[] {whole});
+        }
+        firsts = IntStream.concat(IntStream.of(0), parts.stream().mapToInt(part -> part.first() + part.count()))
+                .toArray();
+        ends = parts.stream().mapToLong(ManifestPart::end).toArray();
     }
 
     /**
@@ -81,10 +68,10 @@ public final class ExtentMap implements Extents {
      * use, garbage collection must be told that its segments are held, so that the chunks do not move.
      *
      * @param root the id under which {@code manifest} is stored
-     * @throws ChunkMissingException if a chunk is missing
+     * @throws dev.stardust.chunk.store.ChunkMissingException if a chunk is missing
      */
     public static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, /* arriving= */ false, /* updatable= */ false, /* trustsIndex= */ false);
+        write(file, manifest, root, store, ExtentFile.Kind.COMPLETE);
     }
 
     /**
@@ -92,71 +79,13 @@ public final class ExtentMap implements Extents {
      * fetched.
      */
     public static void writeArriving(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, /* arriving= */ true, /* updatable= */ false, /* trustsIndex= */ false);
+        write(file, manifest, root, store, ExtentFile.Kind.PRIVATE);
     }
 
-    /**
-     * @param updatable whether locations may change later even if all chunks are present
-     * @param trustsIndex whether to skip reading the header of each record; see {@link ChunkStore#placeToKeep}
-     */
-    static void write(
-            Path file,
-            Manifest manifest,
-            ChunkId root,
-            ChunkStore store,
-            boolean arriving,
-            boolean updatable,
-            boolean trustsIndex)
+    static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store, ExtentFile.Kind kind)
             throws IOException {
-        int n = manifest.count();
-        NativeBuffer memory = new NativeBuffer(Math.toIntExact(HEADER_BYTES + (long) n * ENTRY_BYTES));
-        ByteBuffer b = memory.buffer();
-        b.putLong(0, MAGIC);
-        b.putInt(12, n);
-        b.putLong(16, manifest.sizeBytes());
-        b.putLong(24, Long.reverseBytes(store.uuid().getMostSignificantBits()));
-        b.putLong(32, Long.reverseBytes(store.uuid().getLeastSignificantBits()));
-        root.put(b, 40);
-        store.locating(() -> {
-            boolean whole = true;
-            for (int i = 0; i < n; i++) {
-                whole &= putEntry(b, i, manifest, store, arriving, trustsIndex);
-            }
-            b.putInt(8, whole && !updatable ? WHOLE : ARRIVING);
-            b.putInt(CRC_AT, crc(b));
-            AtomicFile.write(file, b);
-        });
-    }
-
-    /** Returns whether the chunk is on this host. */
-    private static boolean putEntry(
-            ByteBuffer b, int i, Manifest manifest, ChunkStore store, boolean arriving, boolean trustsIndex)
-            throws IOException {
-        ChunkId id = manifest.id(i);
-        int e = entry(i);
-        b.putLong(e, manifest.offset(i));
-        b.putInt(e + 8, manifest.length(i));
-        id.put(b, e + ID_AT);
-        Optional<ChunkStore.Place> found =
-                trustsIndex ? store.placeToKeep(id) : checkedPlace(store, id, manifest.length(i));
-        if (found.isEmpty() && arriving) {
-            return false;
-        }
-        ChunkStore.Place at = found.orElseThrow(() -> new ChunkMissingException(id));
-        b.putInt(e + PLACE_AT, at.segment());
-        b.putInt(e + PLACE_AT + 4, at.offset());
-        b.putInt(e + HERE_AT, 1);
-        return true;
-    }
-
-    private static Optional<ChunkStore.Place> checkedPlace(ChunkStore store, ChunkId id, int length)
-            throws IOException {
-        Optional<ChunkLocation> found = store.locateToKeep(id);
-        if (found.isPresent() && found.get().rawLength() != length) {
-            throw new CorruptChunkException(
-                    "chunk " + id + " has " + found.get().rawLength() + " bytes, the manifest says " + length);
-        }
-        return found.map(ChunkStore.Place::of);
+        ExtentFile.write(
+                file, manifest, new ManifestPart(root, 0, manifest.count(), manifest.sizeBytes()), store, kind);
     }
 
     /**
@@ -166,46 +95,7 @@ public final class ExtentMap implements Extents {
      * @throws UnsupportedVersionException when a newer release wrote it
      */
     public static ExtentMap open(Path file) throws IOException {
-        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
-            if (channel.size() < HEADER_BYTES || channel.size() > Integer.MAX_VALUE) {
-                throw new CorruptChunkException(
-                        file + " is not an extent map: its size of " + channel.size() + " bytes is invalid");
-            }
-            // Windows cannot replace or delete a mapped file, and Java gives no control over when it is unmapped.
-            boolean copies = HostSystem.HERE == HostSystem.WINDOWS;
-            ByteBuffer b = copies
-                    ? ByteBuffer.wrap(Files.readAllBytes(file))
-                    : channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size());
-            b.order(ByteOrder.LITTLE_ENDIAN);
-            if (b.getLong(0) != MAGIC) {
-                throw new CorruptChunkException(file + " is not an extent map");
-            }
-            if (b.getInt(CRC_AT) != crc(b)) {
-                throw new CorruptChunkException(file + " is damaged: wrong checksum");
-            }
-            UnsupportedVersionException.check(file, b.getInt(8), ARRIVING);
-            ExtentMap map = new ExtentMap(b, copies ? file : null, Files.isSymbolicLink(file));
-            map.check(file);
-            return map;
-        }
-    }
-
-    private void check(Path file) throws CorruptChunkException {
-        boolean sound = count >= 0
-                && bytes.capacity() == HEADER_BYTES + (long) count * ENTRY_BYTES
-                && sizeBytes >= 1
-                && sizeBytes <= Manifest.MAX_SIZE_BYTES;
-        long end = 0;
-        for (int i = 0; sound && i < count; i++) {
-            sound = offset(i) >= end
-                    && length(i) >= 1
-                    && length(i) <= FastCdc.MAX_CHUNK_BYTES
-                    && offset(i) <= sizeBytes - length(i);
-            end = offset(i) + length(i);
-        }
-        if (!sound) {
-            throw new CorruptChunkException(file + " is damaged: its size or entries are inconsistent");
-        }
+        return new ExtentMap(file);
     }
 
     @Override
@@ -220,138 +110,131 @@ public final class ExtentMap implements Extents {
 
     /** The store whose segments it points into. */
     public UUID store() {
-        return new UUID(Long.reverseBytes(bytes.getLong(24)), Long.reverseBytes(bytes.getLong(32)));
+        return store;
     }
 
     /** The root id of the disk's manifest. */
     public ChunkId manifest() {
-        return ChunkId.get(bytes, 40);
+        return root;
+    }
+
+    /** Reads the disk's manifest. A disk of zeros has none in the store. Internal: not part of the supported API. */
+    public Manifest readManifest(ChunkSource source) throws IOException {
+        return root.isZero() ? Manifest.builder(sizeBytes).build() : ManifestStore.read(root, source);
     }
 
     /** Returns whether the map points into a segment, which {@code ChunkStore.collect} must then not compact. */
     public boolean holds(int segment) {
-        for (int i = 0; i < count; i++) {
-            if (segment(i) == segment) {
-                return true;
-            }
+        return IntStream.range(0, count()).anyMatch(i -> segment(i) == segment);
+    }
+
+    boolean hasParts() {
+        return partDirectory != null;
+    }
+
+    /** Returns the parts. A map that is one file has one, whose id is the root. */
+    List<ManifestPart> parts() {
+        return parts;
+    }
+
+    int partOf(int extent) {
+        int found = parts.size() == 1 ? 0 : Arrays.binarySearch(firsts, extent);
+        return found >= 0 ? found : -found - 2;
+    }
+
+    ExtentFile file(int part) throws IOException {
+        ExtentFile file = files.get(part);
+        if (file == null) {
+            file = openPart(partDirectory, parts.get(part), store);
+            files.set(part, file);
         }
-        return false;
+        return file;
+    }
+
+    static ExtentFile openPart(Path directory, ManifestPart part, UUID store) throws IOException {
+        Path path = directory.resolve(part.id().hex());
+        ExtentFile file = ExtentFile.openPart(path);
+        if (!file.root().equals(part.id())
+                || file.count() != part.count()
+                || file.sizeBytes() != part.end()
+                || !file.store().equals(store)) {
+            throw new CorruptChunkException(path + " belongs to another extent map");
+        }
+        return file;
+    }
+
+    private ExtentFile opened(int part) {
+        try {
+            return file(part);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read a part of a disk's extent map; restart its VM: " + e, e);
+        }
     }
 
     @Override
     public int count() {
-        return count;
+        return firsts[parts.size()];
     }
 
     @Override
     public long offset(int i) {
-        return bytes.getLong(entry(i));
+        int part = partOf(i);
+        return opened(part).offset(i - firsts[part]);
     }
 
     @Override
     public int length(int i) {
-        return bytes.getInt(entry(i) + 8);
+        int part = partOf(i);
+        return opened(part).length(i - firsts[part]);
     }
 
     @Override
     public boolean isHere(int i) {
-        if (bytes.getInt(8) == ARRIVING && bytes.getInt(entry(i) + HERE_AT) == 0) {
-            return copied != null && cameSince(i);
-        }
-        VarHandle.acquireFence(); // The location was written before the flag.
-        return true;
-    }
-
-    private boolean cameSince(int i) {
-        ByteBuffer now = ByteBuffer.allocate(ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        try (FileChannel channel = FileChannel.open(copied)) {
-            channel.read(now, entry(i));
-            if (now.getInt(HERE_AT) == 0) {
-                return false;
-            }
-            channel.read(
-                    now.clear(),
-                    entry(i)); // Read again: the location is only guaranteed to be complete after the flag was seen.
-        } catch (IOException e) {
-            return false;
-        }
-        bytes.putLong(placeAt(i), now.getLong(PLACE_AT));
-        VarHandle.releaseFence();
-        bytes.putInt(hereAt(i), 1);
-        return true;
+        int part = partOf(i);
+        return opened(part).isHere(i - firsts[part]);
     }
 
     int segment(int i) {
-        return bytes.getInt(entry(i) + PLACE_AT);
+        int part = partOf(i);
+        return opened(part).segment(i - firsts[part]);
     }
 
     int recordOffset(int i) {
-        return bytes.getInt(entry(i) + PLACE_AT + 4);
+        int part = partOf(i);
+        return opened(part).recordOffset(i - firsts[part]);
     }
 
     /** Returns the segment and the record offset in one value, for detecting a change. */
     long location(int i) {
-        VarHandle.acquireFence();
-        return bytes.getLong(placeAt(i));
+        int part = partOf(i);
+        return opened(part).location(i - firsts[part]);
     }
 
     /** Returns the chunk of an extent. Internal: not part of the supported API. */
     public ChunkId id(int i) {
-        return ChunkId.get(bytes, entry(i) + ID_AT);
-    }
-
-    /** Returns whether this is the header of a lazily loaded map of the disk with manifest {@code root}. */
-    static boolean isArriving(ByteBuffer header, ChunkId root) {
-        return header.getLong(0) == MAGIC
-                && header.getInt(8) == ARRIVING
-                && ChunkId.get(header, 40).equals(root);
-    }
-
-    /** Returns the number of extents in a map with this header. */
-    static int count(ByteBuffer header) {
-        return header.getInt(12);
-    }
-
-    /** Returns the file offset of the location of extent {@code i}. */
-    static int placeAt(int i) {
-        return entry(i) + PLACE_AT;
-    }
-
-    /** Returns the file offset of the present flag of extent {@code i}. */
-    static int hereAt(int i) {
-        return entry(i) + HERE_AT;
+        int part = partOf(i);
+        return opened(part).id(i - firsts[part]);
     }
 
     @Override
     public int firstEndingAfter(long offset) {
-        int low = 0;
-        int high = count;
-        while (low < high) {
-            int middle = (low + high) >>> 1;
-            if (offset(middle) + length(middle) > offset) {
-                high = middle;
-            } else {
-                low = middle + 1;
-            }
-        }
-        return low;
+        int found = Arrays.binarySearch(ends, offset);
+        int part = found >= 0 ? found + 1 : -found - 1;
+        return part == parts.size() ? count() : firsts[part] + opened(part).firstEndingAfter(offset);
     }
 
-    private static int entry(int i) {
-        return HEADER_BYTES + i * ENTRY_BYTES;
+    /** Visits the extents whose chunk another map does not have at the same offset. Skips the parts that both share. */
+    void forEachNotIn(ExtentMap other, IntConsumer extents) {
+        Set<ChunkId> shared = other.parts.stream().map(ManifestPart::id).collect(Collectors.toSet());
+        parts.stream()
+                .filter(part -> !shared.contains(part.id()))
+                .flatMapToInt(part -> IntStream.range(part.first(), part.first() + part.count()))
+                .filter(i -> !other.has(offset(i), id(i)))
+                .forEach(extents);
     }
 
-    private static int crc(ByteBuffer b) {
-        CRC32C crc = new CRC32C();
-        crc.update(b.duplicate().position(0).limit(CRC_AT));
-        if (b.getInt(8) == WHOLE) {
-            crc.update(b.slice(HEADER_BYTES, b.capacity() - HEADER_BYTES));
-        } else {
-            for (int e = HEADER_BYTES; e + ENTRY_BYTES <= b.capacity(); e += ENTRY_BYTES) {
-                crc.update(b.slice(e, PLACE_AT));
-                crc.update(b.slice(e + ID_AT, ChunkId.BYTES));
-            }
-        }
-        return (int) crc.getValue();
+    private boolean has(long offset, ChunkId id) {
+        int i = firstEndingAfter(offset);
+        return i < count() && offset(i) == offset && id(i).equals(id);
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Objects;
 
 /**
@@ -39,13 +40,17 @@ abstract class ExtentVolume extends ReadOnlyVolume {
     }
 
     @Override
-    public final long extent(long offset, long length) {
+    public final long extent(long offset, long length) throws IOException {
         Objects.checkFromIndexSize(offset, /* size= */ length, /* length= */ sizeBytes());
-        int i = extents.firstEndingAfter(offset);
-        long start = i < extents.count() ? extents.offset(i) : sizeBytes();
-        return start > offset
-                ? -Math.min(length, start - offset)
-                : Math.min(length, start + extents.length(i) - offset);
+        try {
+            int i = extents.firstEndingAfter(offset);
+            long start = i < extents.count() ? extents.offset(i) : sizeBytes();
+            return start > offset
+                    ? -Math.min(length, start - offset)
+                    : Math.min(length, start + extents.length(i) - offset);
+        } catch (UncheckedIOException e) {
+            throw new IOException(e.getMessage(), e.getCause());
+        }
     }
 
     @Override
@@ -56,6 +61,14 @@ abstract class ExtentVolume extends ReadOnlyVolume {
     /** Reads without this volume's lock, for a subclass whose methods are thread safe. */
     final void readExtents(long offset, long address, int length) throws IOException {
         Objects.checkFromIndexSize(offset, /* size= */ length, /* length= */ sizeBytes());
+        try {
+            copyExtents(offset, address, length);
+        } catch (UncheckedIOException e) {
+            throw new IOException(e.getMessage(), e.getCause());
+        }
+    }
+
+    private void copyExtents(long offset, long address, int length) throws IOException {
         long end = offset + length;
         long at = offset;
         int first = extents.firstEndingAfter(offset);

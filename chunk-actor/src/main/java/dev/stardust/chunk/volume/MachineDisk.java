@@ -394,7 +394,10 @@ public final class MachineDisk implements Volume {
         first = copy;
         next = null;
         ground = chunks;
-        DiskRebase.finish(files.extents(), files.delta());
+        // A worker's sandbox does not let it rename a link, so the node completes that rebase.
+        if (!Files.isSymbolicLink(DiskRebase.nextExtents(files))) {
+            DiskRebase.finish(files.extents(), files.delta());
+        }
     }
 
     void requireOpen() throws IOException {
@@ -492,9 +495,8 @@ public final class MachineDisk implements Volume {
      * after the sink's next sync.
      */
     public Manifest seal(Manifest below, ChunkSink sink, int threads) throws IOException {
-        DirtyBlocks written = deltaBlocks();
-        written.addAll(ground.overlayBlocks()); // Only this host has the overlay's chunks, so the sink needs them too.
-        return Sealer.seal(below, this, written, sink, threads);
+        // Only this host has the overlay's chunks, so the sink needs them too.
+        return Sealer.seal(below, this, unsealedBlocks(), sink, threads);
     }
 
     /** Starts dirty block tracking with an empty set. */
@@ -517,15 +519,25 @@ public final class MachineDisk implements Volume {
 
     /** Reports all blocks that may currently differ from the disk's original image, in ascending order. */
     public void forEachWritten(LongConsumer consumer) {
-        DirtyBlocks written;
+        writtenBlocks().forEach(consumer);
+    }
+
+    /** Returns the blocks of {@link #forEachWritten}. Internal: not part of the supported API. */
+    public DirtyBlocks writtenBlocks() {
         synchronized (maintenanceLock) {
-            synchronized (this) {
-                written = deltaBlocks();
-                written.addAll(first.present());
-                written.addAll(ground.overlayBlocks());
-            }
+            DirtyBlocks written = unsealedBlocks();
+            written.addAll(firstLayer().present());
+            return written;
         }
-        written.forEach(consumer);
+    }
+
+    /** Returns the blocks that may differ from the manifest below the layers. */
+    DirtyBlocks unsealedBlocks() {
+        synchronized (maintenanceLock) {
+            DirtyBlocks blocks = ground.overlayBlocks();
+            blocks.addAll(deltaBlocks());
+            return blocks;
+        }
     }
 
     /** Reads a block of 4096 bytes; beyond the disk's end it is zero. */

@@ -8,6 +8,9 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /** The chunks below a disk's deltas: its overlay ({@link OverlayFiles}), and its image wherever the overlay has a gap. */
 final class OverlaidVolume extends ReadOnlyVolume {
+    /** Limits how long a scan blocks the readers. */
+    private static final int SCAN_BLOCKS = 1 << 16;
+
     private final Volume image;
 
     /** Shared by reads, and held exclusively to replace the overlay. Acquire it before the lock on this. */
@@ -52,8 +55,30 @@ final class OverlaidVolume extends ReadOnlyVolume {
         return map == null ? 0 : map.count();
     }
 
-    synchronized DirtyBlocks overlayBlocks() {
-        return map == null ? new DirtyBlocks(DeltaFormat.blocks(sizeBytes())) : blocks(map);
+    /** Reads the whole map, without blocking the disk's readers. */
+    DirtyBlocks overlayBlocks() {
+        ExtentMap now;
+        synchronized (this) {
+            now = map;
+        }
+        return now == null ? new DirtyBlocks(DeltaFormat.blocks(sizeBytes())) : blocks(now);
+    }
+
+    /** Returns those of the blocks that the overlay has. */
+    DirtyBlocks overlayBlocksAmong(DirtyBlocks blocks) {
+        DirtyBlocks found = new DirtyBlocks(blocks.size());
+        for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b)) {
+            long at = b * DeltaFormat.BLOCK_BYTES;
+            b = blocks.runEnd(b, b + SCAN_BLOCKS);
+            for (long end = Math.min(b * DeltaFormat.BLOCK_BYTES, sizeBytes()); at < end; ) {
+                long run = run(at, end - at);
+                if (run > 0) {
+                    found.addRange(at / DeltaFormat.BLOCK_BYTES, DeltaFormat.blocks(at + run));
+                }
+                at += Math.abs(run);
+            }
+        }
+        return found;
     }
 
     /** Returns the blocks that a map's extents touch. An overlay covers all of these blocks completely. */

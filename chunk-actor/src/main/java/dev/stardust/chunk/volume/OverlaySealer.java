@@ -36,9 +36,9 @@ public final class OverlaySealer {
     /**
      * The next overlay.
      *
-     * @param supersededBytes an upper bound of the previous overlay's data and manifest that are no longer used
+     * @param supersededBytes an estimate of the previous overlay's data and manifest that are no longer used
      */
-    public record Result(Manifest manifest, long supersededBytes) {}
+    public record Result(Manifest manifest, Manifest previous, long supersededBytes) {}
 
     /**
      * Stores the batch's blocks in {@code sink}. The guest may keep writing: a block that changes stays in its delta,
@@ -54,42 +54,37 @@ public final class OverlaySealer {
                     : ManifestStore.read(ExtentMap.open(active.get().extents()).manifest(), chunks);
             new OverlaySealer(disk, chunker, batch.within(disk.deltaBlocks())).walk(previous);
             Manifest next = chunker.finish(disk.sizeBytes());
-            if (next.count() >= ManifestStore.MAX_EXTENTS / 2) { // A gap may follow each extent.
-                throw new IOException("the disk's writes are too fragmented");
-            }
-            return new Result(next, previous.bytesOtherThan(next) + previous.count() * MANIFEST_BYTES_PER_EXTENT);
+            long replacedEntries = Math.min(previous.count(), DiskDeduplication.REWRITTEN_EXTENTS);
+            return new Result(
+                    next, previous, previous.bytesOtherThan(next) + replacedEntries * MANIFEST_BYTES_PER_EXTENT);
         }
     }
 
     private void walk(Manifest previous) throws IOException {
-        DirtyBlocks wanted = disk.chunks().overlayBlocks();
-        wanted.removeAll(changed);
-        wanted.addAll(DiskDeduplication.withData(disk, changed));
+        DirtyBlocks data = DiskDeduplication.withData(disk, changed);
         long at = 0;
-        for (int i = 0; i < previous.count(); i++) {
-            if (!changed.intersects(previous.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(previous.end(i)))) {
-                read(wanted, at, previous.offset(i));
-                chunker.keep(previous.offset(i), previous.length(i), previous.id(i));
-                at = previous.end(i);
+        for (long b = changed.next(0); b < changed.size(); b = changed.next(b)) {
+            long start = b * BLOCK_BYTES;
+            long from = Math.max(at, previous.boundaryAtOrBefore(start));
+            b = changed.runEnd(b, changed.size());
+            long end = Math.min(disk.sizeBytes(), b * BLOCK_BYTES);
+            chunker.keep(previous, at, from);
+            // Writes outside the batch must not reach the store: the VM may have opted out.
+            read(disk.chunks(), from, start);
+            for (DeltaVolume.BlockRange range : data.ranges(start / BLOCK_BYTES, b)) {
+                read(disk, range.from() * BLOCK_BYTES, Math.min(end, range.to() * BLOCK_BYTES));
             }
+            at = Math.min(previous.boundaryAtOrAfter(end), changed.next(b) * BLOCK_BYTES);
+            read(disk.chunks(), end, at);
         }
-        read(wanted, at, disk.sizeBytes());
+        chunker.keep(previous, at, disk.sizeBytes());
     }
 
-    private void read(DirtyBlocks wanted, long from, long to) throws IOException {
-        for (DeltaVolume.BlockRange range : wanted.ranges(from / BLOCK_BYTES, DeltaFormat.blocks(to))) {
-            long end = Math.min(to, range.to() * BLOCK_BYTES);
-            for (long at = Math.max(from, range.from() * BLOCK_BYTES); at < end; ) {
-                long block = at / BLOCK_BYTES;
-                long limit = Math.min(end, at + WINDOW_BYTES);
-                int length =
-                        (int) (Math.min(limit, changed.runEnd(block, DeltaFormat.blocks(limit)) * BLOCK_BYTES) - at);
-                // Writes outside the batch must not reach the store: the VM may have opted out.
-                Volume source = changed.contains(block) ? disk : disk.chunks();
-                source.read(at, window.address(), length);
-                chunker.dense(at, window.address(), length);
-                at += length;
-            }
+    private void read(Volume source, long from, long to) throws IOException {
+        for (long at = from; at < to; at += WINDOW_BYTES) {
+            int length = (int) Math.min(WINDOW_BYTES, to - at);
+            source.read(at, window.address(), length);
+            chunker.dense(at, window.address(), length);
         }
     }
 }

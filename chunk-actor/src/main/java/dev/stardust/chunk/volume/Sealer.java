@@ -59,35 +59,25 @@ public final class Sealer {
     private void walk(Manifest base) throws IOException {
         long size = disk.sizeBytes();
         long at = 0;
-        for (int i = 0; i < base.count() && base.offset(i) < size; i++) {
-            hole(at, base.offset(i));
-            at = Math.min(base.end(i), size);
-            boolean whole = at == base.end(i);
-            if (!whole || written.intersects(base.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(at))) {
-                read(base.offset(i), at);
-            } else {
-                chunker.keep(base.offset(i), base.length(i), base.id(i));
-            }
+        for (long b = written.next(0); b < written.size() && b * BLOCK_BYTES < size; b = written.next(b)) {
+            long from = Math.max(at, base.boundaryAtOrBefore(b * BLOCK_BYTES));
+            b = written.runEnd(b, written.size());
+            chunker.keep(base, at, from);
+            at = Math.min(size, base.boundaryAtOrAfter(b * BLOCK_BYTES));
+            read(from, at);
         }
-        hole(at, size);
-    }
-
-    private void hole(long from, long to) throws IOException {
-        long limit = DeltaFormat.blocks(to);
-        for (long b = from / BLOCK_BYTES; b < limit; ) {
-            long end = written.runEnd(b, limit);
-            if (written.contains(b)) {
-                read(Math.max(from, b * BLOCK_BYTES), Math.min(to, end * BLOCK_BYTES));
-            }
-            b = end;
-        }
+        long cut = Math.max(at, base.boundaryAtOrBefore(size));
+        chunker.keep(base, at, cut);
+        read(cut, size);
     }
 
     private void read(long from, long to) throws IOException {
         for (long at = from; at < to; ) {
             int n = (int) Math.min(WINDOW_BYTES, to - at);
-            disk.read(at, window.address(), n);
-            chunker.data(at, window.address(), n);
+            if (n < WINDOW_BYTES || disk.extent(at, n) != -n) {
+                disk.read(at, window.address(), n);
+                chunker.data(at, window.address(), n);
+            }
             at += n;
         }
     }

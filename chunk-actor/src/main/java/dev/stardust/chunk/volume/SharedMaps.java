@@ -2,7 +2,7 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.store.ChunkLocation;
+import dev.stardust.chunk.manifest.ManifestPart;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.cluster.file.AtomicWrite;
@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +28,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps one {@link ExtentMap} for each manifest that the disks of a host use, in the store's {@code maps} directory. A
  * disk has only a symbolic link to it. The node updates a map in place when chunks arrive or move, and workers see the
- * change through their read-only mapping. Updates are not synced, so a map is refreshed before each use. Thread safe;
+ * change through their read-only mapping. Updates are not synced, so a map is refreshed before each use. The maps of large
+ * manifests share their equal parts, and a part is refreshed only before its first use by this process. Thread safe;
  * methods block.
  *
  * <p>Internal: not part of the supported API.
@@ -38,11 +41,14 @@ public final class SharedMaps {
     private final ChunkStore store;
     private final Map<ChunkId, ExtentMap> open = new ConcurrentHashMap<>();
 
-    /** For each map, its extent numbers below 32 bits of their chunk ids, sorted. Built when a chunk first moves. */
-    private final Map<ChunkId, long[]> byChunk = new ConcurrentHashMap<>();
+    /** The maps and parts that have been refreshed, by the id in their header. Guarded by this, as are the sets below. */
+    private final Map<ChunkId, MapLocations> refreshed = new HashMap<>();
 
-    /** The maps that the last {@link #retain} found unused. */
+    /** The maps and parts that the last {@link #retain} found unused. */
     private final Set<ChunkId> unused = new HashSet<>();
+
+    /** The parts of the maps that are being written or refreshed. */
+    private final List<List<ManifestPart>> busy = new ArrayList<>();
 
     public SharedMaps(ChunkStore store) {
         this.store = store;
@@ -105,13 +111,131 @@ public final class SharedMaps {
         publish(manifest, root, false);
     }
 
-    private synchronized void publish(Manifest manifest, ChunkId root, boolean trustsIndex) throws IOException {
-        unused.remove(root);
-        open.remove(root); // Checks the file again, so that a damaged map is replaced.
-        if (HostSystem.IS_LINUX && refresh(root).isEmpty()) {
-            DurableFolder.create(directory(store.folder()));
-            ExtentMap.write(file(store.folder(), root), manifest, root, store, true, true, trustsIndex);
+    private void publish(Manifest manifest, ChunkId root, boolean trustsIndex) throws IOException {
+        if (HostSystem.IS_LINUX && manifest.isLarge()) {
+            publishParts(manifest, root);
+        } else if (HostSystem.IS_LINUX) {
+            publishWhole(manifest, root, trustsIndex ? ExtentFile.Kind.SHARED_TRUSTING_INDEX : ExtentFile.Kind.SHARED);
         }
+    }
+
+    /** Checks the file again, so that a damaged map is replaced. */
+    private synchronized Optional<ExtentMap> reopen(ChunkId root) {
+        unused.remove(root);
+        refreshed.remove(root);
+        open.remove(root);
+        return find(root);
+    }
+
+    private synchronized void publishWhole(Manifest manifest, ChunkId root, ExtentFile.Kind kind) throws IOException {
+        if (reopen(root).isEmpty() || refresh(root).isEmpty()) {
+            DurableFolder.create(directory(store.folder()));
+            ExtentMap.write(file(store.folder(), root), manifest, root, store, kind);
+        }
+    }
+
+    /** Takes the lock for one part at a time, because a new disk of a TiB has a thousand parts. */
+    private void publishParts(Manifest manifest, ChunkId root) throws IOException {
+        if (reopen(root).isPresent() && refresh(root).isPresent()) {
+            return;
+        }
+        List<ManifestPart> parts = ManifestPart.of(manifest);
+        DurableFolder.create(partDirectory());
+        synchronized (this) {
+            busy.add(parts);
+        }
+        try {
+            for (ManifestPart part : parts) {
+                publishPart(manifest, part);
+            }
+            synchronized (this) {
+                PartTable.write(file(store.folder(), root), manifest, root, parts, store.uuid());
+                reopen(root);
+            }
+        } finally {
+            synchronized (this) {
+                busy.remove(parts);
+            }
+        }
+    }
+
+    private synchronized void publishPart(Manifest manifest, ManifestPart part) throws IOException {
+        if (!refreshPart(part)) {
+            ExtentFile.write(
+                    partDirectory().resolve(part.id().hex()),
+                    manifest,
+                    part,
+                    store,
+                    ExtentFile.Kind.SHARED_TRUSTING_INDEX);
+            MapLocations written = openPart(part);
+            written.noteCompleteness();
+            refreshed.put(part.id(), written);
+        }
+    }
+
+    /** Returns false if the part is missing or damaged. */
+    private synchronized boolean refreshPart(ManifestPart part) {
+        try {
+            locations(part);
+            return true;
+        } catch (IOException e) {
+            LOG.debug("part {} of an extent map is not usable: {}", part.id(), e.toString());
+            return false;
+        }
+    }
+
+    private MapLocations locations(ManifestPart part) throws IOException {
+        MapLocations known = refreshed.get(part.id());
+        if (known == null) {
+            known = openPart(part);
+            known.refresh();
+            refreshed.put(part.id(), known);
+        }
+        unused.remove(part.id());
+        return known;
+    }
+
+    private MapLocations openPart(ManifestPart part) throws IOException {
+        return new MapLocations(
+                partDirectory().resolve(part.id().hex()),
+                ExtentMap.openPart(partDirectory(), part, store.uuid()),
+                store);
+    }
+
+    private MapLocations locations(ExtentMap map, int part) throws IOException {
+        if (map.hasParts()) {
+            return locations(map.parts().get(part));
+        }
+        ExtentFile whole = map.file(0);
+        return refreshed.computeIfAbsent(
+                map.manifest(), root -> new MapLocations(file(store.folder(), root), whole, store));
+    }
+
+    private Path partDirectory() {
+        return PartTable.partsOf(directory(store.folder()));
+    }
+
+    /**
+     * Writes the map onto which a disk is rebased. It is a link only for a large manifest, because a worker can rename no
+     * link.
+     */
+    public void writeNext(Path file, Manifest manifest, ChunkId root) throws IOException {
+        if (manifest.isLarge()) {
+            link(file, manifest, root);
+        } else {
+            ExtentMap.writeArriving(file, manifest, root, store);
+        }
+    }
+
+    /** Gives a disk's map another name, which keeps the map for as long as the name's directory exists. */
+    public static void hold(Path name, Path extents) throws IOException {
+        Path map = extents.toRealPath();
+        if (linkedRoot(extents).isEmpty()) {
+            Files.createLink(name, map);
+            return;
+        }
+        Files.createSymbolicLink(name, map); // A table finds its parts beside its real path.
+        Files.createLink(name.resolveSibling("held-" + name.getFileName()), map);
     }
 
     /** Returns a manifest's map, unless it is missing or unusable. */
@@ -133,89 +257,106 @@ public final class SharedMaps {
         return Optional.empty();
     }
 
-    /** Updates all locations in a manifest's map, and returns the map if there is one. */
+    /** Updates all locations in a manifest's map. Returns the map, unless it is missing or damaged. */
     public Optional<ExtentMap> refresh(ChunkId root) throws IOException {
         Optional<ExtentMap> map = find(root);
-        refresh(root, IntStream.range(0, map.map(ExtentMap::count).orElse(0)).toArray());
-        return map;
+        if (map.isPresent() && !map.get().hasParts()) {
+            synchronized (this) {
+                locations(map.get(), 0).refresh();
+            }
+            return map;
+        }
+        return map.filter(large -> large.parts().stream().allMatch(this::refreshPart));
     }
 
     /** Updates the locations of some extents. Does nothing if the manifest has no map. */
     public synchronized void refresh(ChunkId root, int[] extents) throws IOException {
         ExtentMap map = find(root).orElse(null);
-        if (map == null || extents.length == 0) {
+        if (map == null) {
             return;
         }
-        Path file = file(store.folder(), root);
-        try (ArrivingMap writer = ArrivingMap.open(file, root)
-                .orElseThrow(() -> new IOException("the extent map " + file + " is damaged: restart its VMs"))) {
-            for (int i : extents) {
-                if (map.isHere(i) && store.mover().keepIfAt(map.id(i), map.segment(i), map.recordOffset(i))) {
-                    continue;
-                }
-                ChunkLocation at = store.locateToKeep(map.id(i)).orElse(null);
-                if (at == null) {
-                    if (map.isHere(i)) {
-                        writer.clear(i);
-                    }
-                } else if (!map.isHere(i) || map.segment(i) != at.segment() || map.recordOffset(i) != at.offset()) {
-                    writer.put(i, at);
-                }
-            }
-        }
-    }
-
-    /** Updates all maps that list one of these chunks. */
-    public void redirect(Set<ChunkId> moved) throws IOException {
-        for (ChunkId root : roots()) {
-            refresh(
-                    root,
-                    find(root).stream()
-                            .flatMapToInt(map -> extentsOf(map, moved))
+        for (int part : IntStream.of(extents).map(map::partOf).distinct().toArray()) {
+            int first = map.parts().get(part).first();
+            locations(map, part)
+                    .refresh(IntStream.of(extents)
+                            .filter(i -> map.partOf(i) == part)
+                            .map(i -> i - first)
                             .toArray());
         }
     }
 
-    /** Returns the extents that have one of the chunks, and rarely others. */
-    private IntStream extentsOf(ExtentMap map, Set<ChunkId> ids) {
-        if (map.count() <= ids.size()) {
-            return IntStream.range(0, map.count()).filter(i -> ids.contains(map.id(i)));
-        }
-        long[] sorted = byChunk.computeIfAbsent(map.manifest(), root -> IntStream.range(0, map.count())
-                .mapToLong(i -> prefix(map.id(i)) | i)
-                .sorted()
-                .toArray());
-        IntStream.Builder extents = IntStream.builder();
-        for (ChunkId id : ids) {
-            int found = Arrays.binarySearch(sorted, prefix(id));
-            for (int i = found < 0 ? ~found : found;
-                    i < sorted.length && (sorted[i] >> Integer.SIZE) == (prefix(id) >> Integer.SIZE);
-                    i++) {
-                extents.add((int) sorted[i]);
+    /** Returns the extents of a map whose chunks are not on this host. */
+    public BitSet missing(ExtentMap map) throws IOException {
+        BitSet missing = new BitSet();
+        for (int part = 0; part < map.parts().size(); part++) {
+            int first = map.parts().get(part).first();
+            synchronized (this) {
+                locations(map, part).missing().forEach(i -> missing.set(first + i));
             }
         }
-        return extents.build();
+        return missing;
     }
 
-    private static long prefix(ChunkId id) {
-        return id.w1() << Integer.SIZE;
+    /** Updates all maps that list one of these chunks. */
+    public void redirect(Set<ChunkId> moved) throws IOException {
+        Set<ChunkId> done = new HashSet<>();
+        for (ChunkId root : roots()) {
+            ExtentMap map = find(root).orElse(null);
+            for (int part = 0; map != null && part < map.parts().size(); part++) {
+                if (done.add(map.parts().get(part).id())) {
+                    redirect(map, part, moved);
+                }
+            }
+        }
+    }
+
+    private synchronized void redirect(ExtentMap map, int part, Set<ChunkId> moved) throws IOException {
+        if (map.hasParts() ? refreshPart(map.parts().get(part)) : open.containsKey(map.manifest())) {
+            locations(map, part).redirect(moved);
+        }
     }
 
     /** Deletes the maps that two successive calls did not list. One listing can miss a disk that is being renamed. */
     public synchronized void retain(Set<ChunkId> used) throws IOException {
-        unused.removeAll(used);
+        Set<ChunkId> parts = new HashSet<>();
+        busy.forEach(list -> list.forEach(part -> parts.add(part.id())));
+        boolean allKnown = true;
         for (ChunkId root : roots()) {
-            if (!used.contains(root) && !unused.add(root)) {
-                Files.delete(file(store.folder(), root));
-                byChunk.remove(root);
-                open.remove(root);
-                unused.remove(root);
+            Path file = file(store.folder(), root);
+            if (!deleteUnless(
+                    used.contains(root) || (Integer) Files.getAttribute(file, "unix:nlink") > 1, root, file)) {
+                Optional<ExtentMap> map = find(root);
+                map.ifPresent(known -> known.parts().forEach(part -> parts.add(part.id())));
+                allKnown &= map.isPresent();
             }
+        }
+        for (ChunkId part : allKnown ? list(partDirectory()) : List.<ChunkId>of()) {
+            deleteUnless(parts.contains(part), part, partDirectory().resolve(part.hex()));
         }
     }
 
+    /** Returns whether the file was deleted. */
+    private boolean deleteUnless(boolean isUsed, ChunkId id, Path file) throws IOException {
+        if (isUsed) {
+            unused.remove(id);
+            return false;
+        }
+        refreshed.remove(id); // Garbage collection may now free its chunks.
+        if (unused.add(id)) {
+            return false;
+        }
+        Files.delete(file);
+        open.remove(id);
+        unused.remove(id);
+        return true;
+    }
+
     private synchronized List<ChunkId> roots() throws IOException {
-        try (Stream<Path> files = Files.list(directory(store.folder()))) {
+        return list(directory(store.folder()));
+    }
+
+    private static List<ChunkId> list(Path directory) throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.map(file -> file.getFileName().toString())
                     .filter(name -> name.matches(NAME))
                     .map(ChunkId::ofHex)

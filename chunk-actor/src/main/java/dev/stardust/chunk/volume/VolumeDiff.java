@@ -62,15 +62,10 @@ public final class VolumeDiff {
 
     /** Adds the blocks of those chunks of {@code one} that {@code other} does not have at the same offset. */
     static void addDifferent(Manifest one, Manifest other, DirtyBlocks blocks) {
-        for (int i = 0; one != null && i < one.count(); i++) {
-            int k = other == null ? 0 : other.firstEndingAfter(one.offset(i));
-            boolean same = other != null
-                    && k < other.count()
-                    && other.offset(k) == one.offset(i)
-                    && other.id(k).equals(one.id(i));
-            if (!same) {
-                blocks.addRange(one.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(one.end(i)));
-            }
+        if (one != null) {
+            one.forEachNotIn(
+                    other == null ? Manifest.builder(1).build() : other,
+                    i -> blocks.addRange(one.offset(i) / BLOCK_BYTES, DeltaFormat.blocks(one.end(i))));
         }
     }
 

@@ -271,12 +271,12 @@ class ArrivingDiskTest {
         }
         byte[] bytes = Files.readAllBytes(extents);
         // Point the second extent at the first extent's record.
-        System.arraycopy(bytes, ExtentMap.placeAt(0), bytes, ExtentMap.placeAt(1), 8);
+        System.arraycopy(bytes, ExtentFile.placeAt(0), bytes, ExtentFile.placeAt(1), 8);
         Files.write(extents, bytes);
         ManifestVolume disk = ManifestVolume.of(ExtentMap.open(extents), segments);
         int second = (int) imported.manifest().offset(1);
         assertThrows(CorruptChunkException.class, () -> Disks.read(disk, second, 10));
-        bytes[ExtentMap.placeAt(1) - 3] ^= 1;
+        bytes[ExtentFile.placeAt(1) - 3] ^= 1;
         Files.write(extents, bytes);
         assertThrows(CorruptChunkException.class, () -> ExtentMap.open(extents));
     }

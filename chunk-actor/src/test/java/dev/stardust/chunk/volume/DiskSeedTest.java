@@ -9,7 +9,6 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.BitSet;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -57,19 +56,19 @@ class DiskSeedTest {
 
     /** Returns the number of blocks that had to be sent. */
     private int complete(MachineDisk copy, DiskChunks chunks) throws IOException {
-        BitSet wanted = source.disk.transfer().blocksBeyond(chunks);
-        BitSet present = copy.transfer().deltaBlocks();
+        DirtyBlocks wanted = source.disk.transfer().blocksBeyond(chunks);
+        DirtyBlocks present = copy.transfer().deltaBlocks();
         NativeBuffer ours = new NativeBuffer(BLOCK);
         NativeBuffer theirs = new NativeBuffer(BLOCK);
         int sent = 0;
-        for (int block = wanted.nextSetBit(0); block >= 0; block = wanted.nextSetBit(block + 1)) {
+        for (long block = wanted.next(0); block < wanted.size(); block = wanted.next(block + 1)) {
             source.disk.transfer().read(block, 1, ours.address());
             copy.transfer().read(block, 1, theirs.address());
-            if (!present.get(block) || !ours.buffer().equals(theirs.buffer())) {
+            if (!present.contains(block) || !ours.buffer().equals(theirs.buffer())) {
                 copy.writeBlock(block, ours.address());
                 sent++;
             }
-            present.clear(block);
+            present.removeRange(block, block + 1);
         }
         copy.transfer().revert(present);
         return sent;
@@ -80,10 +79,10 @@ class DiskSeedTest {
         source.disk.zero(0, 1000L * BLOCK);
         Disks.write(source.disk, 16 * BLOCK, Disks.random(1, 32 * BLOCK));
         DiskTransfer transfer = source.disk.transfer();
-        BitSet blocks = transfer.blocksBeyond(transfer.chunks());
-        assertEquals(1000, blocks.cardinality());
+        DirtyBlocks blocks = transfer.blocksBeyond(transfer.chunks());
+        assertEquals(1000, blocks.count());
         assertEquals(32, transfer.countData(blocks));
-        blocks.clear(20, 30);
+        blocks.removeRange(20, 30);
         assertEquals(22, transfer.countData(blocks));
     }
 

@@ -185,22 +185,26 @@ class MachineDiskTest {
             ChunkId larger = ManifestStore.write(image.sized(2L * other.length), work.store);
             DiskLayers files = work.files();
             assertThrows(
-                    IOException.class, () -> DiskRebase.onto(files, larger, work.store, work.store), "it is in use");
+                    IOException.class,
+                    () -> DiskRebase.onto(files, larger, work.store, new SharedMaps(work.store)),
+                    "it is in use");
             work.disk.close();
 
             if (crashes) {
-                DiskRebase.prepare(files, larger, work.store, work.store);
+                DiskRebase.prepare(files, larger, work.store, new SharedMaps(work.store));
                 Files.move(
                         files.extents().resolveSibling("disk-0.extents.next"),
                         files.extents(),
                         StandardCopyOption.ATOMIC_MOVE);
                 DiskRebase.finish(files.extents(), files.delta());
             } else {
-                DiskRebase.onto(files, larger, work.store, work.store);
+                DiskRebase.onto(files, larger, work.store, new SharedMaps(work.store));
             }
             assertEquals(new DiskLayers(files.extents(), files.delta(), 0, 0), work.files());
             ChunkId smaller = ManifestStore.write(image, work.store);
-            assertThrows(IOException.class, () -> DiskRebase.onto(work.files(), smaller, work.store, work.store));
+            assertThrows(
+                    IOException.class,
+                    () -> DiskRebase.onto(work.files(), smaller, work.store, new SharedMaps(work.store)));
             work.disk = work.open(work.files(), Use.WRITE);
             assertArrayEquals(Arrays.copyOf(work.bytes, 2 * other.length), Disks.readAll(work.disk));
         }

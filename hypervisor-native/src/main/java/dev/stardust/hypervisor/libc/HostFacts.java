@@ -21,4 +21,13 @@ public interface HostFacts {
      * process does not exist or is a zombie.
      */
     OptionalLong startOf(long pid);
+
+    /** Returns a share of the host's memory in MiB, or 0 if the memory is unknown. */
+    default long memoryShareMib(int divisor) {
+        try {
+            return memoryMib() / divisor;
+        } catch (IOException e) {
+            return 0;
+        }
+    }
 }

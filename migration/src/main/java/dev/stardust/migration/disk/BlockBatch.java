@@ -2,11 +2,11 @@ package dev.stardust.migration.disk;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskTransfer;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.memory.PageHasher;
 import java.io.IOException;
-import java.util.BitSet;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -17,7 +17,7 @@ final class BlockBatch implements AutoCloseable {
     private static final int DATA_BYTES = MAX_BLOCKS * DeltaVolume.BLOCK_BYTES;
 
     private final DiskTransfer disk;
-    private final BitSet blocks;
+    private final DirtyBlocks blocks;
     private final boolean findsHoles;
     private final MappedMemory memory = MappedMemory.anonymous(DATA_BYTES + MappedMemory.PAGE_SIZE);
     private final UnsafeBuffer hashes =
@@ -29,7 +29,7 @@ final class BlockBatch implements AutoCloseable {
     private boolean hashed;
 
     /** @param findsHoles whether holes are reported instead of read */
-    BlockBatch(DiskTransfer disk, BitSet blocks, boolean findsHoles) {
+    BlockBatch(DiskTransfer disk, DirtyBlocks blocks, boolean findsHoles) {
         this.findsHoles = findsHoles;
         this.disk = disk;
         this.blocks = blocks;
@@ -37,12 +37,12 @@ final class BlockBatch implements AutoCloseable {
 
     /** Reads the next run. Returns false if there is none. */
     boolean next() throws IOException {
-        first = blocks.nextSetBit((int) first + count);
-        if (first < 0) {
+        first = blocks.next(first + count);
+        if (first == blocks.size()) {
             return false;
         }
         if (first >= runEnd) {
-            runEnd = blocks.nextClearBit((int) first);
+            runEnd = blocks.runEnd(first, blocks.size());
         }
         count = findsHoles ? disk.holes(first, (int) Math.min(MAX_HOLE_BLOCKS, runEnd - first)) : 0;
         hole = count > 0;

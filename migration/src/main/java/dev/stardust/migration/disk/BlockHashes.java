@@ -1,11 +1,11 @@
 package dev.stardust.migration.disk;
 
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskTransfer;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.migration.stream.StreamWriter;
 import java.io.IOException;
 import java.nio.ByteOrder;
-import java.util.BitSet;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -33,7 +33,7 @@ public final class BlockHashes {
      * Sends the hashes of a disk's blocks. The source sends a block only after it has read that block's hash, so the
      * disk may be receiving meanwhile.
      */
-    public void send(DiskTransfer disk, BitSet blocks) throws IOException {
+    public void send(DiskTransfer disk, DirtyBlocks blocks) throws IOException {
         try (BlockBatch batch = new BlockBatch(disk, blocks, false)) {
             while (batch.next()) {
                 for (int i = 0; i < batch.count(); i++) {

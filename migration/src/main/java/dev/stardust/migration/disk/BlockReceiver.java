@@ -2,12 +2,12 @@ package dev.stardust.migration.disk;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.migration.page.PageStreamTarget;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -25,7 +25,7 @@ public final class BlockReceiver implements PageStreamTarget {
     private int runBlocks;
 
     /** By disk. Each revert syncs the disk, so they wait for the end of the round. */
-    private final Map<Integer, BitSet> reverted = new HashMap<>();
+    private final Map<Integer, DirtyBlocks> reverted = new HashMap<>();
 
     /** Creates a receiver. A disk that accepts no blocks is null. */
     public BlockReceiver(MachineDisk... disks) {
@@ -82,12 +82,13 @@ public final class BlockReceiver implements PageStreamTarget {
 
     @Override
     public void revert(int disk, long first, long count) {
-        reverted.computeIfAbsent(disk, number -> new BitSet()).set((int) first, Math.toIntExact(first + count));
+        reverted.computeIfAbsent(disk, number -> new DirtyBlocks(sizes()[number]))
+                .addRange(first, first + count);
     }
 
     public void endRound() throws IOException {
         writeRun();
-        for (Map.Entry<Integer, BitSet> blocks : reverted.entrySet()) {
+        for (Map.Entry<Integer, DirtyBlocks> blocks : reverted.entrySet()) {
             disks[blocks.getKey()].transfer().revert(blocks.getValue());
         }
         reverted.clear();

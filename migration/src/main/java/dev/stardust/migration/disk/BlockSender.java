@@ -1,10 +1,10 @@
 package dev.stardust.migration.disk;
 
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskTransfer;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.migration.page.PageEncoder;
 import java.io.IOException;
-import java.util.BitSet;
 
 /**
  * Encodes the blocks of one disk. Not thread-safe.
@@ -19,7 +19,7 @@ public record BlockSender(DiskTransfer disk, int number, PageEncoder encoder, bo
      *
      * @param target the hashes of the blocks in the target's delta, or {@link TargetBlocks#EMPTY}
      */
-    public void send(BitSet blocks, TargetBlocks target) throws IOException {
+    public void send(DirtyBlocks blocks, TargetBlocks target) throws IOException {
         target.advance();
         try (BlockBatch batch = new BlockBatch(disk, blocks, sendsHoles)) {
             while (batch.next()) {

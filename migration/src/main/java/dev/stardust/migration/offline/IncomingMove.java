@@ -2,6 +2,7 @@ package dev.stardust.migration.offline;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskTransfer;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.background.Background;
@@ -28,7 +29,6 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.start.BlockingTasks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -180,7 +180,7 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         blocks = new BlockReceiver(disk);
         if (replies != null) {
             DiskTransfer content = disk.transfer();
-            BitSet present = content.deltaBlocks();
+            DirtyBlocks present = content.deltaBlocks();
             hashing = new BlockingTasks(Background.shared().executor("move-hashes"))
                     .run(() -> new BlockHashes(replies).send(content, present))
                     .toCompletableFuture();

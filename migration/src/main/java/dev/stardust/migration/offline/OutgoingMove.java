@@ -1,6 +1,7 @@
 package dev.stardust.migration.offline;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.metrics.Measurements;
@@ -31,7 +32,6 @@ import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -160,8 +160,8 @@ final class OutgoingMove extends MoveSide {
     private void sendDisk(MovedData.Part part, PageEncoder encoder, TargetBlocks target) throws IOException {
         try (MachineDisk disk = host.data().openDisk(part)) {
             boolean seeded = target != TargetBlocks.EMPTY;
-            BitSet blocks = disk.transfer().blocksBeyond(seeded ? part.chunks() : null);
-            measure(part, blocks.cardinality(), encoder);
+            DirtyBlocks blocks = disk.transfer().blocksBeyond(seeded ? part.chunks() : null);
+            measure(part, blocks.count(), encoder);
             new BlockSender(disk.transfer(), 0, encoder, seeded).send(blocks, target);
         }
     }

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskChunks;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
@@ -9,7 +10,6 @@ import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -22,7 +22,7 @@ final class SourceDisks implements AutoCloseable {
     private final List<Disk> disks = new ArrayList<>();
 
     /** Each bit of {@code pending} is one 4 KiB block. */
-    private record Disk(int number, MachineDisk volume, BitSet pending, boolean sendsHoles) {}
+    private record Disk(int number, MachineDisk volume, DirtyBlocks pending, boolean sendsHoles) {}
 
     /**
      * Starts tracking writes.
@@ -66,8 +66,8 @@ final class SourceDisks implements AutoCloseable {
     long collect() {
         long blocks = 0;
         for (Disk disk : disks) {
-            disk.volume.drainDirty(block -> disk.pending.set(Math.toIntExact(block)));
-            blocks += disk.pending.cardinality();
+            disk.volume.drainDirty(disk.pending::add);
+            blocks += disk.pending.count();
         }
         return blocks;
     }
@@ -76,7 +76,7 @@ final class SourceDisks implements AutoCloseable {
     long countData() throws IOException {
         long blocks = 0;
         for (Disk disk : disks) {
-            blocks += disk.sendsHoles ? disk.volume.transfer().countData(disk.pending) : disk.pending.cardinality();
+            blocks += disk.sendsHoles ? disk.volume.transfer().countData(disk.pending) : disk.pending.count();
         }
         return blocks;
     }

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskTransfer;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.background.Background;
@@ -10,7 +11,6 @@ import dev.stardust.migration.disk.BlockHashes;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.stream.StreamWriter;
 import java.io.IOException;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -23,7 +23,7 @@ final class TargetHashes implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(TargetHashes.class);
 
     private final Map<Integer, DiskTransfer> disks = new TreeMap<>();
-    private final Map<Integer, BitSet> blocks = new TreeMap<>();
+    private final Map<Integer, DirtyBlocks> blocks = new TreeMap<>();
     private StreamSender sender;
     private StreamWriter stream;
     private CompletableFuture<Void> sent;
@@ -31,7 +31,8 @@ final class TargetHashes implements AutoCloseable {
     /** @param volumes null for each disk that accepts no blocks */
     TargetHashes(MachineDisk[] volumes) {
         for (int i = 0; i < volumes.length; i++) {
-            BitSet present = volumes[i] == null ? null : volumes[i].transfer().deltaBlocks();
+            DirtyBlocks present =
+                    volumes[i] == null ? null : volumes[i].transfer().deltaBlocks();
             if (present != null && !present.isEmpty()) {
                 disks.put(i, volumes[i].transfer());
                 blocks.put(i, present);

@@ -70,6 +70,7 @@ final class RequestRights {
             Nodes.CLUSTER,
             Nodes.HOSTS,
             Usage.GET,
+            Usage.FILE_SYSTEMS,
             Upkeep.SETTINGS,
             Images.LIST,
             Images.INSPECT,

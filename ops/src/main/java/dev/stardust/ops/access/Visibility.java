@@ -17,6 +17,7 @@ import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Stats;
 import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.resource.Usage;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
 import java.util.List;
@@ -28,15 +29,26 @@ import java.util.stream.Stream;
 final class Visibility {
     /** The lists whose items are shown to a limited token only if one of these fields has its prefix. */
     private static final Map<Operation<?, ?>, List<String>> LISTS = Map.of(
-            Vms.LIST, List.of("name"),
-            Stats.MEMORY, List.of("name"),
-            Deployments.LIST, List.of("name"),
-            Snapshots.LIST, List.of("name", "vm"),
-            Images.BASES, List.of("name"),
-            Volumes.LIST, List.of("name"),
-            Volumes.SNAPSHOTS, List.of("name"),
-            Networks.LIST, List.of("name"),
-            Secrets.LIST, List.of("name"));
+            Vms.LIST,
+            List.of("name"),
+            Stats.MEMORY,
+            List.of("name"),
+            Deployments.LIST,
+            List.of("name"),
+            Snapshots.LIST,
+            List.of("name", "vm"),
+            Images.BASES,
+            List.of("name"),
+            Volumes.LIST,
+            List.of("name"),
+            Usage.FILE_SYSTEMS,
+            List.of("name"),
+            Volumes.SNAPSHOTS,
+            List.of("name"),
+            Networks.LIST,
+            List.of("name"),
+            Secrets.LIST,
+            List.of("name"));
 
     /** The fields, at any depth, that hold variables or the text of a deployment. */
     private static final Map<Operation<?, ?>, List<String>> HIDDEN_FROM_VIEWERS = Map.of(

@@ -17,6 +17,7 @@ import dev.stardust.ops.volume.VolumeContents;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -215,7 +216,9 @@ public final class BackupRestorer {
                 failures.put("volume " + name, Causes.text(e));
             }
         });
-        addVms(backup.vms(), true).forEach((vm, why) -> failures.put("VM " + vm, why));
+        new RestoreOrder(backup.vms(), this::status)
+                .run(stage -> addVms(stage, true))
+                .forEach((vm, why) -> failures.put("VM " + vm, why));
         if (!failures.isEmpty()) {
             StringBuilder message = new StringBuilder(
                     "the backup was restored in part. Fix these problems, and run the command again:");
@@ -341,6 +344,10 @@ public final class BackupRestorer {
                                 ? List.of(Kind.VOLUMES.put(name, next))
                                 : List.of(),
                         null)));
+    }
+
+    private Optional<VmView> status(String vm) {
+        return await(restoreChecks.hostDesk().look(catalog.now().requireAlive(vm), vm));
     }
 
     /** Returns why each VM that could not be added was not, by name. */

@@ -11,6 +11,7 @@ import dev.stardust.ops.resource.Usage;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LowSpace;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredFile;
@@ -74,6 +75,10 @@ final class DiskUsage {
         List<Usage.HostSpace> hosts = new ArrayList<>();
         reports.forEach((host, report) ->
                 hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes(), report.layerBytes())));
+        LowSpace.blockingHosts(picture)
+                .forEach(host -> warnings.add("disk space is low, and garbage collection cannot run while host " + host
+                        + " is down. Start its node, or if it is permanently lost, run 'stardust node rm " + host
+                        + "'"));
         if (chunkNode.remote().isPresent()) {
             warnings.add(
                     "chunks that are only in the bucket are not counted as stored, so the ratio can be too high. See 'stardust tier status'");

@@ -23,6 +23,10 @@ public record StorageService(
         Supplier<BucketTier> bucketTier,
         Supplier<Collector> collector,
         JobTracker jobs) {
+    public CompletionStage<Usage.FileSystem[]> fileSystems() {
+        return new FileSystemUsage(catalog, actors).list();
+    }
+
     public CompletionStage<Upkeep.Freed> prune(boolean boots) {
         Catalog catalog = this.catalog.get();
         BucketTier bucketTier = this.bucketTier.get();

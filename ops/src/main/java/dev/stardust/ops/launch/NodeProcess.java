@@ -1,6 +1,7 @@
 package dev.stardust.ops.launch;
 
 import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -12,6 +13,11 @@ import java.util.stream.Stream;
  * for a long run.
  */
 public final class NodeProcess {
+    private static final long MIN_HEAP_LIMIT_MIB = 512;
+
+    /** The heap grows only with its content, such as the block maps of large disks. */
+    private static final int HOST_MIB_PER_HEAP_MIB = 32;
+
     private NodeProcess() {}
 
     /** A builder for {@code NodeMain} with these arguments, on the JDK of this process. */
@@ -20,7 +26,7 @@ public final class NodeProcess {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(List.of(
                 "-Xms64m",
-                "-Xmx512m",
+                "-Xmx" + Math.max(MIN_HEAP_LIMIT_MIB, HostFacts.HERE.memoryShareMib(HOST_MIB_PER_HEAP_MIB)) + "m",
                 "-XX:+UseSerialGC",
                 // Raise the C2 thresholds. With the defaults, compilation takes a third of a node's CPU time until it
                 // has joined, and busy hosts start slowly.

@@ -44,6 +44,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.container.host.ContainerSupport;
+import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.guest.SecretStore;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.mirror.host.HostMirrors;
@@ -428,6 +429,11 @@ public final class Member implements AutoCloseable {
     /** Internal: not part of the supported API. */
     public MemoryRuntime memoryRuntime() {
         return memoryRuntime;
+    }
+
+    /** Internal: not part of the supported API. */
+    public FileSystemMeter fileSystems() {
+        return vms.fileSystems();
     }
 
     public Keepers keepers() {

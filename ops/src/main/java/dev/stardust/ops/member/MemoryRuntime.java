@@ -70,7 +70,12 @@ public final class MemoryRuntime {
         components.add(lane::shutdownNow);
         lane.every(KSM_POLL_MS, "starting KSM", this::followKsmSetting);
         components.add(new UsePublisher(
-                member.identity().hostId(), member.catalog(), member.hostDesk(), meter, this::shortage));
+                member.identity().hostId(),
+                member.catalog(),
+                member.hostDesk(),
+                meter,
+                this::shortage,
+                member.tiers()::indexBytes));
     }
 
     private void followKsmSetting() {

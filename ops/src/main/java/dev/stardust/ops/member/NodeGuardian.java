@@ -13,6 +13,7 @@ import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.move.SurplusCopies;
+import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.dedup.HostUsage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -74,6 +75,7 @@ final class NodeGuardian {
             context.spawn(EventWatch.create(member.keepers().events()), EventWatch.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
+            context.spawn(vms.fileSystems().behavior(member.blocking()), FileSystemMeter.NAME);
             context.spawn(TierQueries.create(member.tiers(), member.io()), TierQueries.NAME);
             context.spawn(member.checks().behavior(), StoreChecks.NAME);
             member.memoryRuntime().spawn(context, host);

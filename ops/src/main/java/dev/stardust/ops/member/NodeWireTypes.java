@@ -37,6 +37,7 @@ import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.dedup.HostUsage;
 
 /**
@@ -108,6 +109,8 @@ public final class NodeWireTypes {
                 .register("events.page", 1, EventDesk.Page.class)
                 .register("usage.measure", 1, HostUsage.Measure.class)
                 .register("usage.report", 1, HostUsage.Report.class)
+                .register("file-systems.measure", 1, FileSystemMeter.Measure.class)
+                .register("file-systems.report", 1, FileSystemMeter.Report.class)
                 .register("collection.step", 1, HostCollection.Step.class)
                 .register("collection.answer", 1, HostCollection.Answer.class)
                 .register("migration.migrate", 1, Migrations.Migrate.class)

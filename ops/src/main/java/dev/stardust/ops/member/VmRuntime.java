@@ -44,6 +44,7 @@ import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.mirror.host.PeerPort;
 import dev.stardust.vm.network.HostNetwork;
@@ -78,6 +79,7 @@ final class VmRuntime {
     private static final Logger LOG = LoggerFactory.getLogger(VmRuntime.class);
 
     private final Member member;
+    private FileSystemMeter fileSystems;
     private final Settings settings;
     private final String hostId;
     private final StorageRuntime storage;
@@ -238,6 +240,13 @@ final class VmRuntime {
         Components.await("reading the cluster state", member.catalog().current());
         clusterNetwork.start();
         replicas.mirrors().start();
+    }
+
+    synchronized FileSystemMeter fileSystems() {
+        if (fileSystems == null) {
+            fileSystems = localDisks().newFileSystemMeter();
+        }
+        return fileSystems;
     }
 
     LocalDisks localDisks() {

@@ -31,6 +31,7 @@ public final class GaugeWiring {
                                 member.memoryRuntime().measure(),
                                 member.memoryRuntime().shortage(),
                                 out)),
+                collector("file-systems", (member, out) -> MemberGauges.fileSystems(member.fileSystems(), out)),
                 collector("tiers", (member, out) -> MemberGauges.tiers(member.tiers(), out)),
                 collector(
                         "store",

@@ -21,7 +21,9 @@ import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LowSpace;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
 import java.util.Collection;
@@ -89,7 +91,30 @@ final class MemberGauges {
                 "cluster_snapshots",
                 "The cluster's VM snapshots.",
                 picture.all(Kind.SNAPSHOTS).size());
+        LowSpace.blockingHosts(picture)
+                .forEach(host -> out.add(
+                        "cluster_host_blocks_collection",
+                        "A host that is down while low disk space needs a garbage collection.",
+                        1,
+                        "host",
+                        host));
         backups(bucketTier, picture, out);
+    }
+
+    static void fileSystems(FileSystemMeter meter, Samples out) {
+        for (FileSystemMeter.Use use : meter.measure()) {
+            String[] labels = {"kind", use.kind(), "name", use.name()};
+            out.add(
+                    "file_system_size_bytes",
+                    "The size of the file system of a volume or root disk.",
+                    use.sizeBytes(),
+                    labels);
+            out.add(
+                    "file_system_used_ratio",
+                    "The used share of its blocks or of its inodes, whichever is higher.",
+                    use.usedPercent() / 100.0,
+                    labels);
+        }
     }
 
     private static void backups(BucketTier bucketTier, Picture picture, Samples out) {

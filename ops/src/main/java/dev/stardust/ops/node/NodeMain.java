@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.chunk.manifest.ScratchFile;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -55,6 +56,7 @@ public final class NodeMain {
 
     private static void run(Settings settings) throws IOException, InterruptedException {
         NodeServer node = new NodeServer(settings, WorkerLauncher.processes());
+        ScratchFile.createIn(settings.data());
         watchAddress(new NodeConfig(settings));
         ShutdownHook.add("node-end", () -> {
             shuttingDown = true;

@@ -33,7 +33,7 @@ import java.util.function.Supplier;
 public final class ProblemService {
     /** A limited token sees only its own items of these lists, and no other check. */
     private static final Set<Operation<?, ?>> FOR_LIMITED =
-            Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST);
+            Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST, Usage.FILE_SYSTEMS);
 
     /** Measures every disk of the cluster, which is too slow for a page that asks repeatedly. */
     private static final Operation<?, ?> TOO_SLOW = Usage.GET;

@@ -8,7 +8,27 @@ public final class Usage {
                     "/usage", DiskSpace.class, "Return the logical size of all data, its stored size, and their ratio.")
             .forViewers();
 
+    public static final Operation<Void, FileSystem[]> FILE_SYSTEMS = Operation.get(
+                    "/usage/file-systems",
+                    FileSystem[].class,
+                    "List how full the file systems of volumes and root disks are.")
+            .forViewers();
+
     private Usage() {}
+
+    /**
+     * The ext4 file system of a volume or root disk, as its guest has last written it.
+     *
+     * @param name the name of the volume, or of the root disk's VM
+     * @param usedPercent the used share of the blocks or of the inodes, whichever is higher
+     */
+    public record FileSystem(
+            @OneOf({"volume", "root-disk"}) String kind,
+            String name,
+            String host,
+            long sizeBytes,
+            long usedBytes,
+            int usedPercent) {}
 
     /**
      * The disk usage of the cluster.

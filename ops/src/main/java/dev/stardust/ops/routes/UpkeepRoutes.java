@@ -14,6 +14,7 @@ import java.util.Objects;
 record UpkeepRoutes(Rebalancer rebalancer, StorageService storage, ClusterSettings settings) {
     void addTo(Routes routes) {
         routes.on(Usage.GET, call -> storage.usage())
+                .on(Usage.FILE_SYSTEMS, call -> storage.fileSystems())
                 .on(Upkeep.EXPLAIN, call -> rebalancer.explain(call.word("vm")))
                 .on(Upkeep.BALANCE, call -> rebalancer.balance(call.is("force")))
                 .on(Upkeep.REBALANCE, call -> rebalancer.rebalance(call.is("force"), call.job()))

@@ -30,6 +30,8 @@ public final class StatusChecks {
     /** The default size of a VM. */
     private static final int DEFAULT_VM_MIB = 256;
 
+    private static final int FULL_PERCENT = 90;
+
     private record Problem(String message, String fix) {}
 
     /** Sends a request without a body. */
@@ -69,6 +71,7 @@ public final class StatusChecks {
                 .flatMap(StatusChecks::vm));
         checks.check("deployments", "deployment ls", Deployments.LIST, checks::deployments);
         checks.check("volumes", "volume ls", Volumes.LIST, checks::volumes);
+        checks.check("space", "volume ls", Usage.FILE_SYSTEMS, checks::fileSystems);
         checks.check("tiers", "tier status", Tiers.STATUS, StatusChecks::tiers);
         checks.check("buckets", "cluster buckets ls", Buckets.LIST, StatusChecks::buckets);
         checks.check("encryption", "cluster encrypt --status", Encryption.STATUS, StatusChecks::encryption);
@@ -161,6 +164,19 @@ public final class StatusChecks {
                         volume.name() + " is " + volume.copies().state() + ": "
                                 + volume.copies().reason(),
                         "stardust volume inspect " + volume.name()));
+    }
+
+    private Stream<Problem> fileSystems(Usage.FileSystem[] all) {
+        return Stream.of(all)
+                .filter(each -> api.shows(each.name()) && each.usedPercent() >= FULL_PERCENT)
+                .map(each -> each.kind().equals("volume")
+                        ? new Problem(
+                                "volume " + each.name() + " is " + each.usedPercent() + "% full",
+                                "stardust volume resize " + each.name()
+                                        + " SIZE  # after stopping its VM; or delete files")
+                        : new Problem(
+                                "the root disk of " + each.name() + " is " + each.usedPercent() + "% full",
+                                "stardust update " + each.name() + " --disk-size SIZE  # or delete files"));
     }
 
     private static Stream<Problem> tiers(Tiers.Status status) {

@@ -7,6 +7,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LowSpace;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -42,8 +43,21 @@ final class DiskSpaceCore {
         if (full == was && full == known.get(key).isPresent()) {
             return Optional.empty();
         }
+        return Optional.of(mark(Kind.FULL, host, full));
+    }
+
+    /** Returns the transaction that makes garbage collection urgent or ends that, if one is needed. */
+    Optional<Txn> updateLowSpace(long freeBytes, long diskBytes, RegistryState known) {
+        String name = LowSpace.nameOf(host);
+        boolean was = known.get(Kind.GARBAGE.key(name)).isPresent();
+        return LowSpace.isLow(freeBytes, diskBytes, was) == was
+                ? Optional.empty()
+                : Optional.of(mark(Kind.GARBAGE, name, !was));
+    }
+
+    private Txn mark(Kind<Boolean> kind, String name, boolean set) {
         String lease = LeaseKeeper.leaseOf(host);
-        Op say = full ? new Op.Put(key, Kind.FULL.write(true), lease) : Kind.FULL.delete(host);
-        return Optional.of(new Txn(UUID.randomUUID().toString(), List.of(new Compare.LeaseAlive(lease)), List.of(say)));
+        Op write = set ? new Op.Put(kind.key(name), kind.write(true), lease) : kind.delete(name);
+        return new Txn(UUID.randomUUID().toString(), List.of(new Compare.LeaseAlive(lease)), List.of(write));
     }
 }

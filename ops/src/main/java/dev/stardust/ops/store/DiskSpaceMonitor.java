@@ -44,6 +44,11 @@ public final class DiskSpaceMonitor implements AutoCloseable {
         if (core.isFull() != was) {
             events.add("cluster", "", was ? "this host's disk has free space again" : "this host's disk is full");
         }
+        // A full disk may keep this node's copy of the state from showing its own writes, so it is marked as low first.
+        if (!was) {
+            core.updateLowSpace(folder.getUsableSpace(), folder.getTotalSpace(), registry.now())
+                    .ifPresent(registry::commit);
+        }
         say.ifPresent(txn -> registry.commit(txn).toCompletableFuture().join());
     }
 

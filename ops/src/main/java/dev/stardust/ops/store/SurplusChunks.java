@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.store.ChunkMover;
+import dev.stardust.chunk.store.FingerprintMap;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.vm.catalog.Catalog;
@@ -17,7 +18,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
-import org.agrona.collections.LongHashSet;
 
 /**
  * Removes the chunks that belong on other hosts, once those hosts have verified their copies. Calls block. Internal: not
@@ -54,8 +54,18 @@ public record SurplusChunks(
         if (ring.members().size() <= ring.snapshot().replication() || !isSettled(ring, catalog.now())) {
             return 0;
         }
-        CopyPass pass = new CopyPass(chunkNode, ring, ring.members(), bytesPerSecond);
-        InUse inUse = new InUse();
+        try (FingerprintMap fingerprints = new FingerprintMap()) {
+            return remove(
+                    ring,
+                    new CopyPass(chunkNode, ring, ring.members(), bytesPerSecond),
+                    new InUse(fingerprints),
+                    spared,
+                    cancelled);
+        }
+    }
+
+    private long remove(HashRing ring, CopyPass pass, InUse inUse, LongPredicate spared, BooleanSupplier cancelled)
+            throws IOException {
         long freed = 0;
         for (int segment : chunkNode.store().segmentNumbers()) {
             List<ChunkId> ids = chunkNode.store().chunksIn(segment).stream()
@@ -82,18 +92,22 @@ public record SurplusChunks(
     /** The chunks of {@link CheckRoots#inUseHere}. Each root is read once. */
     private final class InUse {
         private final Set<String> known = new HashSet<>();
-        private final LongHashSet fingerprints = new LongHashSet();
+        private final FingerprintMap fingerprints;
+
+        InUse(FingerprintMap fingerprints) {
+            this.fingerprints = fingerprints;
+        }
 
         List<ChunkId> without(List<ChunkId> ids) throws IOException {
             if (!ids.isEmpty()) {
                 checkRoots.inUseHere().forEachRoot((root, owners, chunks) -> {
                     if (known.add(root)) {
-                        chunks.forEach(chunkNode.tier(), id -> fingerprints.add(ChunkMover.fingerprint(id)));
+                        chunks.forEach(chunkNode.tier(), id -> fingerprints.put(ChunkMover.fingerprint(id), 1));
                     }
                 });
             }
             return ids.stream()
-                    .filter(id -> !fingerprints.contains(ChunkMover.fingerprint(id)))
+                    .filter(id -> fingerprints.get(ChunkMover.fingerprint(id)) == 0)
                     .toList();
         }
     }

@@ -5,6 +5,7 @@ import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.ChunkMover;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.RemoteTier;
@@ -158,6 +159,11 @@ public final class HostTiers implements AutoCloseable {
         maps.redirect(ids);
     }
 
+    /** Returns the memory of the tables that have an entry for each chunk of this host or of its buckets. */
+    public long indexBytes() {
+        return store.stats().indexBytes() + balancer.memoryBytes() + BucketTier.indexBytes();
+    }
+
     public MemoryTier memory() {
         return memory;
     }
@@ -237,7 +243,7 @@ public final class HostTiers implements AutoCloseable {
         balancer.stop();
         mover.finish();
         try {
-            balancer.saveHeat();
+            balancer.close();
         } catch (IOException e) {
             LOG.warn("cannot save when each chunk was last used: {}", e.getMessage());
         }

@@ -30,6 +30,9 @@ import org.agrona.collections.LongHashSet;
  */
 final class PinnedChunks implements TierBalancer.Pins {
 
+    /** About 64 GiB of data, whose ids are on the heap. */
+    private static final int MAX_PINNED = 1 << 21;
+
     private final Path data;
     private final Catalog catalog;
     private final RaftRegistry registry;
@@ -144,7 +147,15 @@ final class PinnedChunks implements TierBalancer.Pins {
         if (source instanceof Pinned pin) {
             Roots root = new Roots();
             root.addTold(pin.root());
-            root.forEach(chunks, ids::add);
+            root.forEach(chunks, id -> {
+                if (ids.size() <= MAX_PINNED) {
+                    ids.add(id);
+                }
+            });
+            if (ids.size() > MAX_PINNED) {
+                throw new IOException(
+                        "a pinned disk or memory has more than " + MAX_PINNED + " chunks. Run 'stardust tier unpin'");
+            }
         } else if (source instanceof Disk disk && !disk.movable()) {
             ManifestStore.forEach(disk.root(), chunks, ids::add);
         } else if (source instanceof Disk disk) {

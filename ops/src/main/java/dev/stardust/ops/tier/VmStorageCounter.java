@@ -3,6 +3,7 @@ package dev.stardust.ops.tier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.store.ChunkMover;
+import dev.stardust.chunk.store.FingerprintMap;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.chunk.volume.DiskUsage;
@@ -25,11 +26,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import org.agrona.collections.Long2LongHashMap;
 
 /** Counts in which tiers the disks of a VM are, and how much of them other VMs and volumes on the host also use. */
 record VmStorageCounter(ChunkMover store, MemoryTier memory, SharedMaps maps) {
     Tiers.VmStorage count(Path data, String vm, List<String> volumes) throws IOException {
+        try (FingerprintMap unshared = new FingerprintMap()) {
+            return count(data, vm, volumes, unshared);
+        }
+    }
+
+    private Tiers.VmStorage count(Path data, String vm, List<String> volumes, FingerprintMap unshared)
+            throws IOException {
         Set<Path> owners = new HashSet<>(Set.of(DataLayout.vms(data).resolve(vm)));
         volumes.forEach(volume -> owners.add(DataLayout.volumes(data).resolve(volume)));
         Map<ChunkId, DiskInUse> own = new HashMap<>();
@@ -40,7 +47,7 @@ record VmStorageCounter(ChunkMover store, MemoryTier memory, SharedMaps maps) {
             }
         }
         boolean allShared = others.keySet().containsAll(own.keySet());
-        Long2LongHashMap unshared = new Long2LongHashMap(0);
+
         Map<TierLevel, Long> bytes = new EnumMap<>(TierLevel.class);
         long total = 0;
         for (ExtentMap map : open(own.values())) {
@@ -62,7 +69,7 @@ record VmStorageCounter(ChunkMover store, MemoryTier memory, SharedMaps maps) {
         long shared = allShared ? total : 0;
         for (ExtentMap map : open(allShared ? List.of() : others.values())) {
             for (int i = 0; i < map.count(); i++) {
-                shared += unshared.remove(ChunkMover.fingerprint(map.id(i)));
+                shared += unshared.put(ChunkMover.fingerprint(map.id(i)), 0);
             }
         }
         long written = 0;

@@ -64,6 +64,7 @@ public record VolumeService(
         String name = request.name();
         VolumeRules.requireValid(VolumeMount.wrongName(name));
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : VolumeRules.sizeMib(request.size());
+        VolumeRules.requireSupportedSize(catalog.get().now(), sizeMib);
         boolean replicated = isReplicated(request.durability());
         Identity identity = this.identity.get();
         Function<Picture, String> hostIn =
@@ -147,6 +148,7 @@ public record VolumeService(
     public CompletionStage<Volume> resize(String name, int sizeMib) {
         return catalog.get().current().thenCompose(picture -> {
             VolumeEntry volume = VolumeRules.find(picture, name);
+            VolumeRules.requireSupportedSize(picture, sizeMib);
             if (sizeMib < volume.sizeMib()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.LowSpace;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.UUID;
@@ -48,5 +49,19 @@ class DiskSpaceCoreTest {
         assertFalse(isFullWith(0));
         commit(new Op.LeaseRenew("host-a", 1_000));
         assertTrue(isFullWith(0));
+    }
+
+    @Test
+    void lowSpaceMakesGarbageCollectionUrgentUntilItHasRecovered() {
+        commit(new Op.LeaseRenew("host-a", 1_000));
+        assertEquals(
+                List.of(false, true, true, false, false),
+                LongStream.of(1_000, 999, 1_199, 1_200, 1_000)
+                        .mapToObj(freeMib -> {
+                            core.updateLowSpace(freeMib * MIB, 10_000 * MIB, state)
+                                    .ifPresent(this::commit);
+                            return LowSpace.onAnyHost(Picture.of(state));
+                        })
+                        .toList());
     }
 }

@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.LowSpace;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
 import java.io.IOException;
@@ -44,6 +45,10 @@ public final class Collector implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Collector.class);
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
     private static final long CHECK_INTERVAL_MS = 1_000;
+
+    /** The longest rest and the longest grace period while a host is low on space. */
+    private static final long LOW_SPACE_WAIT_MS = 60_000;
+
     private static final RetryPolicy FENCED_SETTLING = RetryPolicy.POLL.withinSeconds(30);
     private static final RetryPolicy ENCRYPTION = RetryPolicy.everyMs(15_000).doublingTo(Duration.ofMinutes(16));
 
@@ -107,6 +112,10 @@ public final class Collector implements AutoCloseable {
         lane.every(CHECK_INTERVAL_MS, "garbage collection", this::collectIfDue);
     }
 
+    private long limitedBySpace(long waitMs) {
+        return LowSpace.onAnyHost(catalog.now()) ? Math.min(waitMs, LOW_SPACE_WAIT_MS) : waitMs;
+    }
+
     private void collectIfDue() {
         if (encryptionWaits && System.nanoTime() - nextEncryptionNs >= 0) {
             try {
@@ -118,7 +127,7 @@ public final class Collector implements AutoCloseable {
             }
         }
         Picture picture = catalog.now();
-        long afterMs = ClusterSetting.COLLECT_AFTER.ms(picture);
+        long afterMs = limitedBySpace(ClusterSetting.COLLECT_AFTER.ms(picture));
         if (!removed
                 || catalog.leaderTerm().isEmpty()
                 || !ClusterSetting.COLLECT.isOn(picture)
@@ -206,7 +215,9 @@ public final class Collector implements AutoCloseable {
             // Only after BEGIN on all hosts: earlier work on one host may have found chunks on another host that did
             // not record the use.
             all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
-            for (long leftMs = graceMs; leftMs > 0 && !encryptionWaits; leftMs -= CHECK_INTERVAL_MS) {
+            for (long leftMs = graceMs;
+                    leftMs > 0 && !encryptionWaits;
+                    leftMs = limitedBySpace(leftMs - CHECK_INTERVAL_MS)) {
                 sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
             }
             settle(all);

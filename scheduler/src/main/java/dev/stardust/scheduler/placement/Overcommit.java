@@ -95,6 +95,9 @@ public final class Overcommit {
                 ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100)
                 : 0;
         return reserveMib
+                + picture.find(Kind.MEMORY_USE, host)
+                        .map(MemoryUseEntry::indexMib)
+                        .orElse(0)
                 + use(picture, host)
                         .map(use -> use.usedMib()
                                 + picture.index().placedAfter(host, use.revision()).stream()

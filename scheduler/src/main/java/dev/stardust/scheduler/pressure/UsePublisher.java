@@ -14,6 +14,7 @@ import dev.stardust.vm.memory.MemoryMeter;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /** Keeps a host's {@link MemoryUseEntry} current. Without overcommit or a shortage, only rebalancing reads it, so it is updated rarely. */
@@ -21,17 +22,28 @@ public final class UsePublisher implements AutoCloseable {
     private static final long POLL_MS = 1_000;
     private static final long SLOW_POLL_NS = TimeUnit.SECONDS.toNanos(60);
 
+    /** The index is reported in whole steps, so that a small one reserves nothing and a growing one causes few writes. */
+    private static final int INDEX_STEP_MIB = 64;
+
     private final String host;
     private final Catalog catalog;
     private final HostDesk desk;
     private final MemoryMeter meter;
     private final Supplier<String> shortage;
+    private final LongSupplier indexBytes;
     private final HostReports<MemoryUseEntry> reports;
     private long nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
     private final Lane lane = Background.shared().lane("memory-use");
 
     /** @param shortage returns why the host refuses VMs, or an empty text */
-    public UsePublisher(String host, Catalog catalog, HostDesk desk, MemoryMeter meter, Supplier<String> shortage) {
+    public UsePublisher(
+            String host,
+            Catalog catalog,
+            HostDesk desk,
+            MemoryMeter meter,
+            Supplier<String> shortage,
+            LongSupplier indexBytes) {
+        this.indexBytes = indexBytes;
         this.host = host;
         this.catalog = catalog;
         this.desk = desk;
@@ -46,20 +58,25 @@ public final class UsePublisher implements AutoCloseable {
         Optional<MemoryUseEntry> stored = picture.find(Kind.MEMORY_USE, host);
         String why = shortage.get();
         boolean placesVms = !why.isEmpty() || Overcommit.appliesTo(picture, host);
-        if (!placesVms && picture.hosts().size() == 1) {
+        int indexMib = (int) (indexBytes.getAsLong() >> 20) / INDEX_STEP_MIB * INDEX_STEP_MIB;
+        boolean indexChanged = indexMib != stored.map(MemoryUseEntry::indexMib).orElse(0);
+        if (!placesVms && indexMib == 0 && picture.hosts().size() == 1) {
             reports.withdraw();
             return;
         }
         boolean urgent =
                 placesVms || stored.filter(last -> !last.shortage().isEmpty()).isPresent();
-        if (picture.living().contains(host) && (urgent || System.nanoTime() - nextSlowPollNs >= 0)) {
+        if (picture.living().contains(host) && (urgent || indexChanged || System.nanoTime() - nextSlowPollNs >= 0)) {
             nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
             Map<String, VmView> views = desk.look(host).toCompletableFuture().join();
-            MemoryUseEntry now =
-                    UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis());
+            MemoryUseEntry now = UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis())
+                    .withIndex(indexMib);
             int hostMib = picture.hosts().get(host).memoryMib();
             MemoryUseEntry last = stored.orElse(null);
-            if (urgent ? last == null || UseReport.differs(last, now, hostMib) : UseReport.differsInVms(last, now)) {
+            if (indexChanged
+                    || (urgent
+                            ? last == null || UseReport.differs(last, now, hostMib)
+                            : UseReport.differsInVms(last, now))) {
                 reports.put(now);
             }
         }

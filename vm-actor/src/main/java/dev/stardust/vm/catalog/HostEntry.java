@@ -111,8 +111,14 @@ public record HostEntry(
     /** Adds mirrors of replicated volumes and disks. Internal: not part of the supported API. */
     public static final int MIRROR_LEVEL = 20;
 
+    /** Supports disks and volumes of up to 8 TiB, and reports how full they are. Internal: not part of the supported API. */
+    public static final int SIZES_LEVEL = 21;
+
+    /** The largest volume below {@link #SIZES_LEVEL}. Internal: not part of the supported API. */
+    public static final int FORMER_VOLUME_MIB = 256 << 10;
+
     /** The feature level of this version. */
-    public static final int LEVEL = MIRROR_LEVEL;
+    public static final int LEVEL = SIZES_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
@@ -127,6 +133,8 @@ public record HostEntry(
             new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.extras().shape().equals(Shape.DEFAULT)),
             new Feature(HARDWARE_LEVEL, "snapshots of this many vCPUs", vm -> StoredState.hasPrefix(vm.state())),
             new Feature(STORAGE_LEVEL, "deduplication", vm -> vm.extras().setsDedup()),
+            new Feature(SIZES_LEVEL, "volumes of more than 256 GiB", vm -> vm.extras().volumes().stream()
+                    .anyMatch(volume -> volume.sizeMib() > FORMER_VOLUME_MIB)),
             new Feature(RESILIENCE_LEVEL, "replicated disks", vm -> vm.extras().replicatesDisks()),
             new Feature(APPLICATION_LEVEL, "cluster secrets", vm -> !workloadOf(vm)
                     .secretUses()

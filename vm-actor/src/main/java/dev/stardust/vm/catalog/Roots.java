@@ -14,6 +14,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -243,7 +245,8 @@ public final class Roots {
 
     /** Passes every reachable chunk to {@code keep}, possibly more than once. */
     public void forEach(ChunkSource pieces, Consumer<ChunkId> keep) throws IOException {
-        forEachRoot((root, owners, chunks) -> {
+        Set<ChunkId> leaves = new HashSet<>(); // The snapshots of a large disk share most of them.
+        forEachRoot(leaves::add, (root, owners, chunks) -> {
             try {
                 chunks.forEach(pieces, keep);
             } catch (IOException e) {
@@ -257,6 +260,10 @@ public final class Roots {
 
     /** Visits each root, in the form of {@link #told} unless it is a replica. Internal: not part of the supported API. */
     public void forEachRoot(Visitor visitor) throws IOException {
+        forEachRoot(leaf -> true, visitor);
+    }
+
+    private void forEachRoot(Predicate<ChunkId> wantsLeaf, Visitor visitor) throws IOException {
         for (Map.Entry<String, Set<String>> root : needed.entrySet()) {
             ChunkId id = ChunkId.ofHex(root.getKey().substring(1));
             visitor.visit(
@@ -264,7 +271,7 @@ public final class Roots {
                     root.getValue(),
                     root.getKey().startsWith(CHUNK)
                             ? (pieces, keep) -> keep.accept(id)
-                            : (pieces, keep) -> ManifestStore.forEach(id, pieces, keep));
+                            : (pieces, keep) -> ManifestStore.forEachInLeaves(id, pieces, wantsLeaf, keep));
         }
         for (Map.Entry<ReplicaEntry, String> copy : copies.entrySet()) {
             visitor.visit(copy.getValue(), Set.of(copy.getValue()), (pieces, keep) -> {

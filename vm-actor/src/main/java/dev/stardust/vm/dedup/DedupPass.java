@@ -67,9 +67,10 @@ final class DedupPass implements ChunkSink {
             ChunkTier cluster = chunks.tier();
             Optional<OverlayFiles> previous = OverlayFiles.active(files);
             OverlaySealer.Result sealed = OverlaySealer.seal(files, batch, cluster, this);
-            ChunkId root = ManifestStore.write(sealed.manifest(), this);
+            ChunkId root = ManifestStore.writeChanges(sealed.manifest(), sealed.previous(), this);
             sync();
-            ManifestStore.write(sealed.manifest(), cluster); // Every host reads it during garbage collection.
+            ManifestStore.writeChanges(
+                    sealed.manifest(), sealed.previous(), cluster); // Every host reads it during garbage collection.
             cluster.sync();
             disks.publishOverlay(sealed.manifest(), root);
             OverlayFiles next = batch.overlay(files);
@@ -93,7 +94,7 @@ final class DedupPass implements ChunkSink {
         return spareBytes() < 2 << 20;
     }
 
-    /** Returns an upper bound of the data that this pass left unreferenced, also after a failure. */
+    /** Returns an estimate of the data that this pass left unreferenced, also after a failure. */
     long garbageBytes() {
         return garbageBytes.get();
     }

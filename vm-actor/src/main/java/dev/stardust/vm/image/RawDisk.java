@@ -1,5 +1,8 @@
 package dev.stardust.vm.image;
 
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.Volume;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -10,10 +13,18 @@ import java.nio.file.StandardOpenOption;
 
 /** Reads byte ranges from a raw disk image, with bounds checks. */
 final class RawDisk implements Closeable {
-    private final FileChannel file;
+    /** Fills a buffer from an offset. */
+    @FunctionalInterface
+    private interface Reader {
+        void read(ByteBuffer into, long at) throws IOException;
+    }
+
+    private final Reader reader;
+    private final Closeable file;
     private final long sizeBytes;
 
-    private RawDisk(FileChannel file, long sizeBytes) {
+    private RawDisk(Reader reader, Closeable file, long sizeBytes) {
+        this.reader = reader;
         this.file = file;
         this.sizeBytes = sizeBytes;
     }
@@ -21,11 +32,24 @@ final class RawDisk implements Closeable {
     static RawDisk open(Path path) throws IOException {
         FileChannel file = FileChannel.open(path, StandardOpenOption.READ);
         try {
-            return new RawDisk(file, file.size());
+            return new RawDisk((into, at) -> readFully(file, into, at), file, file.size());
         } catch (IOException e) {
             file.close();
             throw e;
         }
+    }
+
+    /** Reads a volume, which stays the caller's. */
+    static RawDisk of(Volume volume) {
+        NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
+        Reader reader = (into, at) -> {
+            while (into.hasRemaining()) {
+                int count = Math.min(block.capacity(), into.remaining());
+                volume.read(at + into.position(), block.address(), count);
+                into.put(block.buffer().slice(0, count));
+            }
+        };
+        return new RawDisk(reader, () -> {}, volume.sizeBytes());
     }
 
     long sizeBytes() {
@@ -44,12 +68,16 @@ final class RawDisk implements Closeable {
                     "cannot read " + length + " bytes at offset " + at + ": the disk has only " + sizeBytes + " bytes");
         }
         ByteBuffer bytes = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-        while (bytes.hasRemaining()) {
-            if (file.read(bytes, at + bytes.position()) < 0) {
+        reader.read(bytes, at);
+        return bytes.flip();
+    }
+
+    private static void readFully(FileChannel file, ByteBuffer into, long at) throws IOException {
+        while (into.hasRemaining()) {
+            if (file.read(into, at + into.position()) < 0) {
                 throw new IOException("the disk image was truncated while it was being read");
             }
         }
-        return bytes.flip();
     }
 
     @Override

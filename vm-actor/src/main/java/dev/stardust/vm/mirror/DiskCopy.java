@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DirtyBlocks;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.SharedMaps;
@@ -69,7 +70,12 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
     @Override
     public BitSet writtenRegions() {
         BitSet written = new BitSet();
-        disk.forEachWritten(block -> written.set(LAYOUT.regionOf(block * BLOCK_BYTES)));
+        DirtyBlocks blocks = disk.writtenBlocks();
+        for (long block = blocks.next(0); block < blocks.size(); ) {
+            int region = LAYOUT.regionOf(block * BLOCK_BYTES);
+            written.set(region);
+            block = blocks.next((region + 1) * LAYOUT.regionBytes() / BLOCK_BYTES);
+        }
         return written;
     }
 

@@ -5,6 +5,7 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.OverlayFiles;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -117,16 +118,16 @@ final class FrozenDisks {
         if (overlay.isPresent()) {
             OverlayFiles linked =
                     new OverlayFiles(HostDisks.layers(folder, disk).delta(), frozen.ground(), 1);
-            Files.createLink(linked.extents(), overlay.get().extents().toRealPath());
+            SharedMaps.hold(linked.extents(), overlay.get().extents());
             Files.createFile(linked.marker());
         }
+        DiskLayers linked = HostDisks.layers(folder, disk);
         for (int n = 0; n <= frozen.top(); n++) {
-            for (Path file : List.of(frozen.extents(n), frozen.delta(n))) {
-                boolean map = file.equals(frozen.extents(n));
-                DiskLayers linked = HostDisks.layers(folder, disk);
-                if (Files.exists(file)) {
-                    Files.createLink(map ? linked.extents(n) : linked.delta(n), file.toRealPath());
-                }
+            if (Files.exists(frozen.extents(n))) {
+                SharedMaps.hold(linked.extents(n), frozen.extents(n));
+            }
+            if (Files.exists(frozen.delta(n))) {
+                Files.createLink(linked.delta(n), frozen.delta(n).toRealPath());
             }
         }
     }

@@ -22,7 +22,7 @@ record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
     private static final Logger LOG = LoggerFactory.getLogger(ParentMemory.class);
     private static final long WINDOW_BYTES = (long) PageRuns.WINDOW_PAGES * PageRuns.PAGE_BYTES;
 
-    /** Each page and the hole after it count towards the manifest's limit. Half of that limit is left for windows. */
+    /** Each page and the hole after it count towards the limit of a bundle's manifest. Half of that limit is left for windows. */
     private static final int MAX_CHUNKS_WITH_PAGES = ManifestStore.MAX_EXTENTS / 4;
 
     /**
@@ -74,39 +74,45 @@ record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
         Manifest patches = merged(manifest.patches(), windows, pages);
         Manifest.Builder all = Manifest.builder(extents.sizeBytes());
         Manifest.Builder applied = Manifest.builder(extents.sizeBytes());
-        int next = 0;
-        for (int i = 0; i < extents.count(); i++) {
-            // A page without an extent below it becomes an extent, and an extent whose pages are all replaced is
-            // dropped.
-            int first = patches.firstEndingAfter(extents.offset(i));
-            int end = patches.firstEndingAfter(extents.end(i));
-            if ((end - first) * PageRuns.PAGE_BYTES < extents.length(i)) {
-                add(patches, next, first, all);
-                add(extents, i, i + 1, all);
+        long kept = 0;
+        for (int first = 0, end; first < patches.count(); first = end) {
+            int below = extents.firstEndingAfter(patches.offset(first));
+            boolean covered = below < extents.count() && extents.offset(below) <= patches.offset(first);
+            end = covered ? patches.firstEndingAfter(extents.end(below)) : first + 1;
+            if (covered && (end - first) * PageRuns.PAGE_BYTES < extents.length(below)) {
                 add(patches, first, end, applied);
-                next = end;
+            } else {
+                // A page without an extent below it becomes an extent, and so do the pages that replace a whole extent.
+                all.keep(extents, kept, patches.offset(first));
+                add(patches, first, end, all);
+                kept = patches.end(end - 1);
             }
         }
-        add(patches, next, patches.count(), all);
-        return new PatchedManifest(all.build(), applied.build());
+        return new PatchedManifest(all.keep(extents, kept, extents.sizeBytes()).build(), applied.build());
     }
 
-    /** Returns the new extents, and the old ones that neither start at the same offset nor lie in these windows. */
+    /** Returns the new extents, and the old ones that they do not replace and that lie outside these windows. */
     private static Manifest merged(Manifest old, BitSet windows, Manifest changes) {
         Manifest.Builder all = Manifest.builder(old.sizeBytes());
-        int next = 0;
-        for (int i = 0; i < old.count(); i++) {
-            boolean replaced = windows.get(window(old.offset(i)));
-            for (; next < changes.count() && changes.offset(next) <= old.offset(i); next++) {
-                replaced |= changes.offset(next) == old.offset(i);
-                add(changes, next, next + 1, all);
-            }
-            if (!replaced) {
-                add(old, i, i + 1, all);
+        long at = 0;
+        for (int next = 0; next < changes.count(); next++) {
+            keepOutside(windows, old, at, changes.offset(next), all);
+            add(changes, next, next + 1, all);
+            at = changes.end(next);
+        }
+        keepOutside(windows, old, at, old.sizeBytes(), all);
+        return all.build();
+    }
+
+    private static void keepOutside(BitSet windows, Manifest old, long from, long to, Manifest.Builder into) {
+        long start = from;
+        for (int window = window(from); window * WINDOW_BYTES < to; window++) {
+            if (windows.get(window)) {
+                into.keep(old, start, window * WINDOW_BYTES);
+                start = (window + 1) * WINDOW_BYTES;
             }
         }
-        add(changes, next, changes.count(), all);
-        return all.build();
+        into.keep(old, start, to);
     }
 
     private static void add(Manifest from, int first, int end, Manifest.Builder into) {

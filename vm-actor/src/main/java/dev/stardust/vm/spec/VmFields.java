@@ -26,7 +26,7 @@ final class VmFields {
     private static final int MAX_COUNT = 1_000;
 
     /** The maximum size of a writable disk. */
-    private static final int MOST_DISK_MIB = 4 << 20;
+    private static final int MOST_DISK_MIB = VolumeMount.MOST_SIZE_MIB;
 
     private static final int MAX_IOPS = 10_000_000;
     static final int MAX_LABELS = 64;

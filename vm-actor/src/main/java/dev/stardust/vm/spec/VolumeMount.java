@@ -41,7 +41,7 @@ public record VolumeMount(
     public static final int LEAST_SIZE_MIB = 16;
 
     /** The maximum size. A worker needs 32 bytes of memory per MiB to track allocated blocks. */
-    public static final int MOST_SIZE_MIB = 256 << 10;
+    public static final int MOST_SIZE_MIB = 8 << 20;
 
     private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9_.-]{0,62}");
     private static final Pattern TEXT = Pattern.compile("[^\\p{Cntrl}]*");
@@ -52,7 +52,7 @@ public record VolumeMount(
     private static final List<Path> SYSTEM =
             List.of(Path.of("/proc"), Path.of("/sys"), Path.of("/dev"), Path.of("/run"));
 
-    private static final int MIB_PER_GIB = 1 << 10;
+    private static final int MIB_PER_TIB = 1 << 20;
     private static final int SERIAL_DIGITS = 16;
     private static final int SHORT_DIGITS = 8;
 
@@ -124,8 +124,8 @@ public record VolumeMount(
         long mib = MemorySize.mib(text).orElse(0);
         return mib >= LEAST_SIZE_MIB && mib <= MOST_SIZE_MIB
                 ? ""
-                : "a volume size must be from " + LEAST_SIZE_MIB + "MiB to " + MOST_SIZE_MIB / MIB_PER_GIB
-                        + "GiB, written like 512MiB or 10GiB";
+                : "a volume size must be from " + LEAST_SIZE_MIB + "MiB to " + MOST_SIZE_MIB / MIB_PER_TIB
+                        + "TiB, written like 512MiB or 10GiB";
     }
 
     /** Parses a size that {@link #wrongSize} has accepted, in MiB. */

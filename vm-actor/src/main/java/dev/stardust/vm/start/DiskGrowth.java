@@ -54,6 +54,7 @@ public final class DiskGrowth {
                 }
             }
         }
+        DiskRebase.settle(layers);
         disks.grown(layers, root);
         return ExtentMap.open(layers.extents()).sizeBytes();
     }

@@ -12,7 +12,6 @@ import dev.stardust.chunk.volume.DeltaEncryption;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.DiskUsage;
-import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -41,7 +40,7 @@ import java.util.Optional;
  * <p>Internal: not part of the supported API.
  */
 public final class HostDisks {
-    private final ChunkStore store;
+
     private final ChunkTier chunks;
     private final DiskCache shared;
     private final DiskArrivals arrivals;
@@ -68,7 +67,7 @@ public final class HostDisks {
             DiskArrivals arrivals,
             PrefetchLists prefetchLists) {
         this.directories = new VmDirectories(DataLayout.vms(data));
-        this.store = store;
+
         this.chunks = chunks;
         this.shared = shared;
         this.arrivals = arrivals;
@@ -221,7 +220,7 @@ public final class HostDisks {
             return;
         }
         try {
-            DiskRebase.onto(layers(folder, disk), ChunkId.ofHex(wanted), chunks, store);
+            DiskRebase.onto(layers(folder, disk), ChunkId.ofHex(wanted), chunks, maps());
         } catch (IOException e) {
             List<String> manifests = new ArrayList<>();
             for (int i = 0; i < spec.disks().size(); i++) {
@@ -321,8 +320,7 @@ public final class HostDisks {
     void prepareGrowth(DiskLayers disk, ChunkId root) throws IOException {
         Manifest manifest = ManifestStore.read(root, chunks);
         arrivals.maps().publish(manifest, root);
-        // The worker renames this file, which its sandbox would not allow for a link.
-        ExtentMap.writeArriving(DiskRebase.nextExtents(disk), manifest, root, store);
+        maps().writeNext(DiskRebase.nextExtents(disk), manifest, root);
     }
 
     /** Starts to fetch the missing chunks of a disk that has grown. */

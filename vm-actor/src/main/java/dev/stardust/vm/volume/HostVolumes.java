@@ -113,7 +113,7 @@ public final class HostVolumes {
         Path extents = layers.extents(layers.ground());
         ChunkId root = SharedMaps.rootOf(extents);
         if (Files.isSymbolicLink(extents)
-                ? arrivals.maps().find(root).isEmpty()
+                ? arrivals.maps().refresh(root).isEmpty()
                 : !volume.readOnly() && !root.isZero()) {
             // Replaces a damaged map, or a private one, which keeps its chunks from moving between tiers.
             arrivals.link(extents, ManifestStore.read(root, chunks), root);

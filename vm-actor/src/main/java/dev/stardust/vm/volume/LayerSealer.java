@@ -51,16 +51,13 @@ public final class LayerSealer {
         Manifest before = baseManifest(frozen);
         try (MachineDisk below =
                 MachineDisk.open(frozen, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.FROZEN)) {
-            return ManifestStore.write(below.seal(before, sink, THREADS), sink);
+            return ManifestStore.writeChanges(below.seal(before, sink, THREADS), before, sink);
         }
     }
 
     /** Returns the manifest below the layers. */
     public Manifest baseManifest(DiskLayers layers) throws IOException {
-        ExtentMap map = ExtentMap.open(layers.extents(layers.ground()));
-        return map.manifest().isZero()
-                ? Manifest.builder(map.sizeBytes()).build()
-                : ManifestStore.read(map.manifest(), chunks.tier());
+        return ExtentMap.open(layers.extents(layers.ground())).readManifest(chunks.tier());
     }
 
     /**

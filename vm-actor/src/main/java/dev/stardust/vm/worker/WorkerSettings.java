@@ -2,6 +2,7 @@ package dev.stardust.vm.worker;
 
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
+import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
@@ -58,6 +59,12 @@ public record WorkerSettings(
     /** A worker keeps several page bitmaps of 32 KiB per GiB of guest RAM. One MiB of heap covers this much RAM. */
     private static final int GUEST_MIB_PER_HEAP_MIB = 4096;
 
+    /**
+     * Raises the heap's limit for the bitmaps of large disks and of the guests in a shared worker. A disk's bitmap takes 32 MiB
+     * for each TiB over which its writes are spread. The heap grows only with its content.
+     */
+    private static final int HOST_MIB_PER_BITMAP_MIB = 32;
+
     /** JVM options for a small footprint; docs/internals/performance.md has the measurements. */
     public static final List<String> DEFAULT_JAVA_OPTIONS = Stream.concat(
                     Stream.of(
@@ -91,7 +98,7 @@ public record WorkerSettings(
 
     /** Returns the {@code -Xmx} option for a worker. */
     static String heap(WorkerUse use) {
-        return "-Xmx" + heapMib(use) + "m";
+        return "-Xmx" + (heapMib(use) + HostFacts.HERE.memoryShareMib(HOST_MIB_PER_BITMAP_MIB)) + "m";
     }
 
     /** Returns the option that limits a worker's direct buffers. By default they could not exceed its small heap. */

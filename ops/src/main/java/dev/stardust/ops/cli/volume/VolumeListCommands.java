@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.volume;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.VolumeInfo;
 import dev.stardust.ops.cli.ApiClient;
@@ -12,10 +13,13 @@ import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.StoreOption;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Usage;
 import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.StringJoiner;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -39,6 +43,28 @@ final class VolumeListCommands {
                     "a cluster volume must be at least 16MiB: write the size with a unit, like 512M or 10G");
         }
         return ((sizeBytes - 1) / BYTES_PER_MIB + 1) + "MiB";
+    }
+
+    /** Adds how full each volume is, where its host knows that. */
+    private static JsonNode withUsage(ApiClient client, JsonNode volumes) {
+        Map<String, Usage.FileSystem> usage = new HashMap<>();
+        try {
+            for (Usage.FileSystem each :
+                    volumes.isEmpty() ? new Usage.FileSystem[0] : client.ask(Usage.FILE_SYSTEMS, null)) {
+                if (each.kind().equals("volume")) {
+                    usage.put(each.name(), each);
+                }
+            }
+        } catch (CliException ofOlderNode) {
+            return volumes;
+        }
+        for (JsonNode volume : volumes) {
+            Usage.FileSystem own = usage.get(volume.path("name").asText());
+            if (own != null) {
+                ((ObjectNode) volume).put("usedBytes", own.usedBytes()).put("usedPercent", own.usedPercent());
+            }
+        }
+        return volumes;
     }
 
     /** Base class for commands that use a local chunk store if one is given, else the cluster. */
@@ -160,7 +186,9 @@ final class VolumeListCommands {
 
         @Override
         protected JsonNode fetch(ApiClient client) {
-            return snapshots ? client.tree(Volumes.SNAPSHOTS, null, "") : client.tree(Volumes.LIST, null, "");
+            return snapshots
+                    ? client.tree(Volumes.SNAPSHOTS, null, "")
+                    : withUsage(client, client.tree(Volumes.LIST, null, ""));
         }
 
         @Override
@@ -188,7 +216,7 @@ final class VolumeListCommands {
         }
 
         private static void showCluster(PrintWriter out, JsonNode volumes) {
-            TextTable table = new TextTable("NAME", "HOST", "SIZE", "VMS", "DURABILITY", "COPIES");
+            TextTable table = new TextTable("NAME", "HOST", "SIZE", "VMS", "DURABILITY", "COPIES", "USED");
             for (JsonNode v : volumes) {
                 StringJoiner vms = new StringJoiner(", ").setEmptyValue("-");
                 v.path("vms").forEach(vm -> vms.add(vm.asText()));
@@ -198,7 +226,8 @@ final class VolumeListCommands {
                         Units.bytes(v.path("sizeBytes").asLong()),
                         vms.toString(),
                         v.path("durability").asText("-"),
-                        v.at("/copies/state").asText("-"));
+                        v.at("/copies/state").asText("-"),
+                        v.has("usedPercent") ? v.path("usedPercent").asInt() + "%" : "-");
             }
             table.print(out);
         }
@@ -236,9 +265,11 @@ final class VolumeListCommands {
 
         @Override
         protected JsonNode fetch(ApiClient client) {
-            return ApiClient.JSON
-                    .createArrayNode()
-                    .addAll(loop.collect(names, name -> client.tree(Volumes.GET, null, "", name)));
+            return withUsage(
+                    client,
+                    ApiClient.JSON
+                            .createArrayNode()
+                            .addAll(loop.collect(names, name -> client.tree(Volumes.GET, null, "", name))));
         }
 
         @Override

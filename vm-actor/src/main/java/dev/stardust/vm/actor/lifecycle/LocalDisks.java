@@ -8,6 +8,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.dedup.Deduplicator;
+import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.dedup.HostUsage;
 import dev.stardust.vm.dedup.HostedVms;
 import dev.stardust.vm.volume.DiskTask;
@@ -29,6 +30,10 @@ public record LocalDisks(LocalVmHost host, ChunkNode chunks) implements HostedVm
     /** Starts background deduplication. */
     public Deduplicator deduplicate(Catalog catalog) {
         return new Deduplicator(catalog, chunks, host.services().disks(), this);
+    }
+
+    public FileSystemMeter newFileSystemMeter() {
+        return new FileSystemMeter(chunks.tier(), host.services().disks(), this);
     }
 
     /** Returns the actor that reports the host's disk usage. */

@@ -148,7 +148,7 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
 
     /** Moves a copy onto another manifest, which may be larger, and keeps its content. */
     void rebase(CopyPaths paths, ChunkId origin) throws IOException {
-        DiskRebase.onto(paths.layers(), origin, chunks.tier(), chunks.store());
+        DiskRebase.onto(paths.layers(), origin, chunks.tier(), arrivals.maps());
         loadChunks(paths);
     }
 

@@ -98,9 +98,7 @@ record OwnCopies(String name, MirrorContext context, Plans plans) {
             return Optional.empty();
         }
         try (MachineDisk disk = context.files().open(paths, MachineDisk.Use.READ)) {
-            boolean[] written = {false};
-            disk.forEachWritten(block -> written[0] = true);
-            return written[0] ? Optional.empty() : Optional.of(origin.hex());
+            return disk.writtenBlocks().isEmpty() ? Optional.of(origin.hex()) : Optional.empty();
         }
     }
 

@@ -1,0 +1,133 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.deploy.HealthGate;
+import dev.stardust.scheduler.deploy.JobGate;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.StartOrder;
+import dev.stardust.vm.spec.Startup;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** Starts the VMs of a backup in the order of their deployments' {@code dependsOn}. Blocks. */
+final class RestoreOrder {
+    /** How long a dependency may take to boot, while it reads its disks from the bucket. */
+    private static final int BOOT_S = 600;
+
+    private static final RetryPolicy WATCH = RetryPolicy.everyMs(300);
+
+    private final Map<String, VmEntry> vms;
+    private final Map<String, StartOrder> orders = new HashMap<>();
+    private final Map<String, Integer> stages = new HashMap<>();
+    private final Function<String, Optional<VmView>> status;
+
+    /** @param status returns the status that a VM's host reports */
+    RestoreOrder(Map<String, VmEntry> vms, Function<String, Optional<VmView>> status) {
+        this.vms = vms;
+        this.status = status;
+        vms.values().stream()
+                .collect(Collectors.groupingBy(VmEntry::deployment))
+                .forEach((deployment, members) -> {
+                    orders.put(deployment, new StartOrder(members.stream().map(VmEntry::ruled)));
+                    List<List<VmEntry>> sorted = orders.get(deployment).stages(members, VmEntry::ruled);
+                    for (int stage = 0; stage < sorted.size(); stage++) {
+                        for (VmEntry vm : sorted.get(stage)) {
+                            stages.put(vm.spec().name(), stage);
+                        }
+                    }
+                });
+    }
+
+    /** A VM cannot be placed before the VM that it must run with. */
+    private int stageOf(VmEntry vm) {
+        return Math.max(
+                stages.get(vm.spec().name()), stages.getOrDefault(vm.ruled().with(), 0));
+    }
+
+    /**
+     * Starts all VMs, apart from those whose dependency has failed. Returns the failures by name.
+     *
+     * @param start starts VMs, and returns the failures by name
+     */
+    Map<String, String> run(Function<Map<String, VmEntry>, Map<String, String>> start) {
+        Map<String, String> failures = new TreeMap<>();
+        for (List<VmEntry> stage : vms.values().stream()
+                .collect(Collectors.groupingBy(this::stageOf, TreeMap::new, Collectors.toList()))
+                .values()) {
+            Map<String, VmEntry> ready = new TreeMap<>();
+            for (VmEntry vm : stage) {
+                failedDependency(vm, failures.keySet())
+                        .ifPresentOrElse(
+                                other -> failures.put(
+                                        vm.spec().name(), "it was not started, because it depends on " + other),
+                                () -> ready.put(vm.spec().name(), vm));
+            }
+            failures.putAll(start.apply(ready));
+            ready.keySet().removeAll(failures.keySet());
+            ready.forEach((name, vm) -> await(vm).ifPresent(why -> failures.put(name, why)));
+        }
+        return failures;
+    }
+
+    private Optional<String> failedDependency(VmEntry vm, Collection<String> failed) {
+        Startup startup = vm.ruled().startup();
+        return failed.stream()
+                .filter(name -> {
+                    VmEntry other = vms.get(name);
+                    return startup != null
+                            && other.deployment().equals(vm.deployment())
+                            && other.ruled().startup() != null
+                            && startup.dependsOn()
+                                    .containsKey(other.ruled().startup().entry());
+                })
+                .findFirst();
+    }
+
+    /** Waits until a VM is healthy or complete if another one needs that. Returns the failure, if any. */
+    private Optional<String> await(VmEntry vm) {
+        String name = vm.spec().name();
+        Startup.Condition awaited =
+                orders.get(vm.deployment()).awaited(vm.ruled()).orElse(Startup.Condition.STARTED);
+        if (awaited == Startup.Condition.STARTED) {
+            return Optional.empty();
+        }
+        try {
+            BiFunction<VmView, Long, Optional<VmReply>> gate = awaited == Startup.Condition.COMPLETED
+                    ? new JobGate(name, nowMs())::observe
+                    : HealthGate.untilVerdict(
+                            vm.spec(),
+                            BOOT_S,
+                            nowMs(),
+                            status.apply(name).map(VmView::restarts).orElse(0))::observe;
+            Retry retry = WATCH.start();
+            do {
+                Optional<VmReply> verdict = gate.apply(status.apply(name).orElse(null), nowMs());
+                if (verdict.isPresent()) {
+                    return verdict.filter(reply -> !reply.ok())
+                            .map(reply -> reply.message() + ". See 'stardust logs " + name + "'");
+                }
+            } while (retry.pause());
+            return Optional.of("the restore was interrupted");
+        } catch (ClusterException | CompletionException e) {
+            return Optional.of(Causes.text(e));
+        }
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+}

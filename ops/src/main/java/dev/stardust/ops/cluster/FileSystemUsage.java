@@ -1,0 +1,61 @@
+package dev.stardust.ops.cluster;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.dedup.FileSystemMeter;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Asks all hosts how full their volumes and root disks are. A host that does not respond is left out. */
+public record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+    public CompletionStage<Usage.FileSystem[]> list() {
+        Picture picture = catalog.get().now();
+        List<CompletableFuture<List<Usage.FileSystem>>> reports = picture.hosts().keySet().stream()
+                .filter(host -> picture.living().contains(host)
+                        && picture.hosts().get(host).level() >= HostEntry.SIZES_LEVEL)
+                .map(host -> ask(picture, host).toCompletableFuture())
+                .toList();
+        return CompletableFuture.allOf(reports.toArray(CompletableFuture[]::new))
+                .thenApply(done -> reports.stream()
+                        .flatMap(report -> report.join().stream())
+                        .sorted(Comparator.comparing(Usage.FileSystem::name).thenComparing(Usage.FileSystem::kind))
+                        .toArray(Usage.FileSystem[]::new));
+    }
+
+    private CompletionStage<List<Usage.FileSystem>> ask(Picture picture, String host) {
+        return actors.get()
+                .<FileSystemMeter.Measure, FileSystemMeter.Report>ask(
+                        host, FileSystemMeter.NAME, TIMEOUT, "measuring file systems", FileSystemMeter.Measure::new)
+                .thenApply(report -> report.fileSystems().stream()
+                        .filter(use -> hostOf(picture, use).equals(Optional.of(host)))
+                        .map(use -> new Usage.FileSystem(
+                                use.kind(),
+                                use.name(),
+                                picture.hostName(host),
+                                use.sizeBytes(),
+                                use.usedBytes(),
+                                use.usedPercent()))
+                        .toList())
+                .exceptionally(failure -> List.of());
+    }
+
+    /** Other hosts may have a read-only copy, or files that a move or a failover has left. */
+    private static Optional<String> hostOf(Picture picture, FileSystemMeter.Use use) {
+        return use.kind().equals(FileSystemMeter.VOLUME)
+                ? picture.find(Kind.VOLUMES, use.name()).map(VolumeEntry::host)
+                : picture.find(Kind.PLACEMENTS, use.name()).map(Placement::host);
+    }
+}

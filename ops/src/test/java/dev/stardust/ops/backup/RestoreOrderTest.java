@@ -1,0 +1,95 @@
+package dev.stardust.ops.backup;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.actor.GuestView;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.spec.Startup.Condition;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class RestoreOrderTest {
+    private final Map<String, VmEntry> vms = new TreeMap<>();
+    private final List<String> steps = new ArrayList<>();
+
+    RestoreOrderTest() {
+        add("shop", "db", Map.of());
+        add("shop", "api", Map.of("db", Condition.HEALTHY));
+        add("shop", "web", Map.of("api", Condition.STARTED, "finished-job", Condition.COMPLETED));
+        add("blog", "db", Map.of());
+        add("blog", "web", Map.of("db", Condition.STARTED));
+    }
+
+    private void add(String deployment, String entry, Map<String, Condition> dependsOn) {
+        String name = deployment + "-" + entry;
+        vms.put(
+                name,
+                VmEntry.builder()
+                        .spec(ResolvedSpec.builder().name(name).build())
+                        .deployment(deployment)
+                        .rules(Rules.builder()
+                                .startup(new Startup(entry, Startup.Role.SINGLE, dependsOn))
+                                .build())
+                        .build());
+    }
+
+    private Map<String, String> restore(String health) {
+        return new RestoreOrder(vms, vm -> {
+                    steps.add("check " + vm);
+                    return Optional.of(new VmView(
+                            vm,
+                            "running",
+                            "",
+                            1,
+                            0,
+                            "",
+                            0,
+                            "",
+                            new GuestView(true, health),
+                            null,
+                            true,
+                            0,
+                            null,
+                            null,
+                            null,
+                            null));
+                })
+                .run(stage -> {
+                    stage.keySet().forEach(vm -> steps.add("start " + vm));
+                    return Map.of();
+                });
+    }
+
+    @Test
+    void aVmStartsOnceItsDependencyIsHealthy() {
+        assertEquals(Map.of(), restore("healthy"));
+        assertEquals(
+                List.of(
+                        "start blog-db",
+                        "start shop-db",
+                        "check shop-db",
+                        "start blog-web",
+                        "start shop-api",
+                        "start shop-web"),
+                steps.stream().distinct().toList());
+    }
+
+    @Test
+    void anUnhealthyDependencyFailsOnlyItsOwnDependents() {
+        Map<String, String> failures = restore("unhealthy");
+
+        assertEquals(Set.of("shop-db", "shop-api", "shop-web"), failures.keySet());
+        assertEquals("it was not started, because it depends on shop-api", failures.get("shop-web"));
+        assertTrue(steps.contains("start blog-web") && !steps.contains("start shop-api"), steps.toString());
+    }
+}
