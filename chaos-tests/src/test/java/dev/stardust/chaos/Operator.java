@@ -54,7 +54,7 @@ public record Operator(LocalCluster nodes, Member at) {
     /** Returns one of the node's metrics without labels, named without "stardust_". */
     public double metric(String name) {
         try {
-            URLConnection request = URI.create("http://127.0.0.1:" + at.portBase() + "/metrics")
+            URLConnection request = URI.create("http://" + at.address() + ":" + at.portBase() + "/metrics")
                     .toURL()
                     .openConnection();
             request.setRequestProperty(

@@ -139,6 +139,9 @@ class ComposeTest {
             user.out("deployment rm my-app");
             user.out("secret rm token");
             assertEquals("my-app-db.data\n", user.out("volume ls -q"));
+            assertEquals(
+                    1L << 40,
+                    user.get("/volumes/my-app-db.data").path("sizeBytes").asLong());
 
             write(STORES.formatted("db", 2));
             assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));

@@ -141,7 +141,8 @@ class ContainersTest {
         for (Path delta : deltas) {
             assertTrue(DiskUsage.allocatedBytes(delta) > 20 << 20, delta.toString());
         }
-        assertTrue(DiskUsage.allocatedBytes(data.resolve("volumes/huge/delta")) < 64 << 20);
+        long emptyBytes = DiskUsage.allocatedBytes(data.resolve("volumes/huge/delta"));
+        assertTrue(emptyBytes < 64 << 20, emptyBytes + " bytes");
 
         LocalCluster.await("the volume is reported as full", Operator.LIMIT_MS, () -> user.get("/usage/file-systems")
                 .toString()

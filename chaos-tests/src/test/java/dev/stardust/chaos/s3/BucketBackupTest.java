@@ -217,6 +217,47 @@ class BucketBackupTest {
     }
 
     @Test
+    void oneVolumeOrDeploymentIsRestoredIntoTheRunningCluster() throws Exception {
+        ContainerRequirements.assumeContainers();
+        String restore = "cluster restore --yes --from " + S3Server.shared().url(prefix);
+        String common = "image: app, runtime: container, memory: 32MiB, stopTimeoutS: 0";
+        String file = "{name: shop, vms: [{name: db, " + common
+                + ", command: [sh, -c, 'sleep 2; touch /run/up; exec sleep 999'],"
+                + " health: {command: [test, -f, /run/up], intervalS: 1, startPeriodS: 60}, volumes: [{name: data, path: /data, size: 32MiB}]},"
+                + " {name: web, " + common + ", command: [sleep, '999'], dependsOn: {db: healthy}}]}";
+        try (BucketCluster cluster = BucketCluster.inJvm(directory.resolve("one"), 4096)) {
+            cluster.out("image import --name app " + DaxImage.write(directory, 1));
+            cluster.operator.with("deploy", file).ok();
+            cluster.operator.shell("db", "echo saved >/data/file");
+            cluster.out("volume create other --size 16MiB");
+            cluster.out("cluster backup --to " + S3Server.shared().url(prefix));
+            cluster.operator.shell("db", "echo later >/data/file");
+
+            assertTrue(
+                    cluster.operator.type(restore + " --volume data").err().contains("choose another name with --as"));
+            assertTrue(cluster.operator.type(restore + " --volume date").err().contains("but it has data, other"));
+            assertTrue(
+                    cluster.operator.type(restore + " --deployment shop").err().contains("already has"));
+            cluster.out(restore + " --volume data --as old");
+            assertEquals(
+                    "saved\n", cluster.out("run --rm --runtime container --net none -v old:/data app cat /data/file"));
+            assertEquals("later\n", cluster.operator.shell("db", "cat /data/file"));
+
+            cluster.out("deployment rm --force shop");
+            cluster.out("volume rm data old other");
+            cluster.out("prune");
+            cluster.out(restore + " --deployment shop");
+            assertEquals("healthy", cluster.operator.of("db", "health"));
+            assertEquals(List.of("running", "running"), cluster.states("db", "web"));
+            assertEquals("saved\n", cluster.operator.shell("db", "cat /data/file"));
+            assertEquals("data\n", cluster.out("volume ls -q"));
+            assertFalse(cluster.out("cluster buckets ls").contains("restoring"));
+            assertTrue(cluster.operator.with("plan", file).ok().out().contains("same"));
+            cluster.out("deployment rm --force shop");
+        }
+    }
+
+    @Test
     @Tag("soak")
     void theSecretsOfABackupNeedItsKey() throws Exception {
         ContainerRequirements.assumeContainers();

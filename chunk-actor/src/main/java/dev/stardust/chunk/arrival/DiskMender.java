@@ -12,6 +12,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -79,7 +80,7 @@ public final class DiskMender implements AutoCloseable {
                             .filter(i -> underWay.add(manifest.id(i)))
                             .forEach(i -> repair(manifest.id(i), window(manifest, i)));
                 }
-            } catch (IOException e) {
+            } catch (IOException | UncheckedIOException e) {
                 LOG.warn("cannot repair the damaged chunks of disk {}: {}", root, e.getMessage());
             }
         });

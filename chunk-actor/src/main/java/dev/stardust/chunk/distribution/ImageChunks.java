@@ -41,13 +41,13 @@ public record ImageChunks(
         };
         List<Manifest> bootFiles = new ArrayList<>();
         for (ChunkId file : files) {
-            Manifest manifest = ManifestStore.read(file, recording, PackIndex.MAX_CHUNKS / 8);
+            Manifest manifest = readAllPieces(file, recording, PackIndex.MAX_CHUNKS / 8);
             if (manifest.sizeBytes() > MAX_BOOT_FILE_BYTES) {
                 throw new DistributionException("a boot file of the image exceeds the limit of 1 GiB");
             }
             bootFiles.add(manifest);
         }
-        Manifest content = ManifestStore.read(disk, recording, PackIndex.MAX_CHUNKS);
+        Manifest content = readAllPieces(disk, recording, PackIndex.MAX_CHUNKS);
         int[] reads = prefetchList == null ? new int[0] : ExtentLists.decode(recording.fetch(prefetchList));
         Set<ChunkId> seen = new HashSet<>(metadata.keySet());
         return new ImageChunks(
@@ -58,6 +58,12 @@ public record ImageChunks(
                         .toList(),
                 ids(content).filter(seen::add).toList(),
                 content.sizeBytes());
+    }
+
+    /** A plain read skips the pieces of a large manifest that this process knows. */
+    private static Manifest readAllPieces(ChunkId root, ChunkSource source, int maxExtents) throws IOException {
+        ManifestStore.forEach(root, source, maxExtents, id -> {});
+        return ManifestStore.read(root, source, maxExtents);
     }
 
     private static Stream<ChunkId> ids(Manifest manifest) {

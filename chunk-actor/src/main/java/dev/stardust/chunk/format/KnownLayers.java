@@ -5,6 +5,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
@@ -56,7 +57,7 @@ public final class KnownLayers {
             }
             return Optional.of(
                     new StoredLayer(found.layer.extents(disks.get(found.disk)), diffId, found.layer.context()));
-        } catch (IOException e) {
+        } catch (IOException | UncheckedIOException e) {
             return Optional.empty(); // The layer is converted again.
         }
     }

@@ -8,7 +8,7 @@ import java.util.Arrays;
 /** The decoded content of a manifest piece of level 0. Offsets count from the piece's start. Immutable. */
 final class Leaf {
     /**
-     * What a manifest must know about a leaf without reading it.
+     * The sizes of a leaf, which a manifest keeps so that it need not read the leaf.
      *
      * @param entries the number of extents and holes
      */

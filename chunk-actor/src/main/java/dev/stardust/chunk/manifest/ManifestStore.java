@@ -78,7 +78,8 @@ public final class ManifestStore {
     }
 
     /**
-     * Reads and fully validates a manifest. A large one keeps reading from {@code source}; see {@link Manifest}.
+     * Reads and validates a manifest. Of a large one, it skips the pieces that this process has validated before, and the
+     * result keeps reading from {@code source}; see {@link Manifest}.
      *
      * @param maxExtents the limit of extents and holes
      * @throws dev.stardust.chunk.chunk.CorruptChunkException if it is damaged, inconsistent or too large

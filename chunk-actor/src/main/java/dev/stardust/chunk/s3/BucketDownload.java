@@ -1,10 +1,12 @@
 package dev.stardust.chunk.s3;
 
+import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Root;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -91,6 +93,32 @@ final class BucketDownload {
                     + ". To continue without them, run 'stardust cluster buckets detach --force URL'");
         }
         requireUnchanged(state.finishDownload(entry));
+    }
+
+    /** Copies the chunks of one root, and records nothing in the cluster state. */
+    void copy(Root root, Progress progress) throws IOException {
+        repository.refresh();
+        ChunkSource pieces = id -> {
+            Optional<StoredChunk> local = node.readLocal(id);
+            return local.isPresent() ? ChunkCodec.decode(local.get()) : repository.fetch(id);
+        };
+        total = ChunkBatches.forEach(root, pieces, batch -> {});
+        try (Transfers batches = new Transfers(repository.threads(), CONCURRENT_BATCHES)) {
+            ChunkBatches.forEach(root, pieces, batch -> {
+                count(batch);
+                space.require();
+                batches.start(() -> copy(batch));
+                progress.bytes(
+                        visitedBytes,
+                        Math.round((double) visitedBytes / (double) Math.max(1, visited) * (double) total));
+            });
+            batches.await();
+        }
+        ring.sync();
+        if (unreadable.get() > 0) {
+            throw new IOException(unreadable + " chunks are missing or damaged in " + entry.url()
+                    + ". Choose another backup with --backup");
+        }
     }
 
     private void listAll(Consumer<ChunkId> needed) throws IOException {

@@ -7,6 +7,7 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkTransferException;
 import dev.stardust.chunk.s3.BucketEntry.Role;
 import dev.stardust.chunk.store.RemoteTier;
+import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -374,6 +375,11 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
             downloadOnce(started, progress);
             return null;
         });
+    }
+
+    /** Copies the chunks of a root from a repository that need not be registered. The caller holds back garbage collection. */
+    public void copy(BucketEntry source, Root root, Progress progress) throws IOException {
+        new BucketDownload(node, repository(source), state, space, source).copy(root, progress);
     }
 
     private void downloadOnce(BucketEntry started, Progress progress) throws IOException {

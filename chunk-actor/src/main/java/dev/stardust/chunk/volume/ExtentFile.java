@@ -81,7 +81,7 @@ final class ExtentFile implements Extents {
         sizeBytes = bytes.getLong(16);
     }
 
-    /** What a map promises about its locations. */
+    /** Whether chunks may be missing from a map, and whether its locations may change. */
     enum Kind {
         /** All chunks must be present. */
         COMPLETE,

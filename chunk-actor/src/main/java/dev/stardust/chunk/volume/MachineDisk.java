@@ -348,6 +348,7 @@ public final class MachineDisk implements Volume {
     /**
      * Rebases the disk onto the larger manifest of {@link DiskRebase#nextExtents}, while reads and writes continue. The
      * result is that of {@link DiskRebase#onto}, also after a crash. The disk must not be frozen or tracked meanwhile.
+     * If the map is a link, the caller must then call {@link DiskRebase#finish}.
      */
     public void grow() throws IOException {
         synchronized (maintenanceLock) {

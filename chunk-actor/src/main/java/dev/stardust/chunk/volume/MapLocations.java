@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** Keeps the locations in one shared {@link ExtentFile} true. Not thread safe. */
+/** Updates the chunk locations in one shared {@link ExtentFile}. Not thread safe. */
 final class MapLocations {
     private final Path path;
     private final ExtentFile file;
@@ -22,10 +22,18 @@ final class MapLocations {
     /** Whether all chunks were on this host at the last full refresh, and none has left since. */
     private boolean complete;
 
+    private long modifiedMs;
+
     MapLocations(Path path, ExtentFile file, ChunkStore store) {
+        modifiedMs = path.toFile().lastModified();
         this.path = path;
         this.file = file;
         this.store = store;
+    }
+
+    /** Whether the file was deleted, replaced or overwritten, so that it must be checked again. */
+    boolean wasChangedByOthers() {
+        return path.toFile().lastModified() != modifiedMs;
     }
 
     IntStream missing() {
@@ -52,6 +60,8 @@ final class MapLocations {
                     locate(i, writer);
                 }
             }
+        } finally {
+            modifiedMs = path.toFile().lastModified();
         }
     }
 

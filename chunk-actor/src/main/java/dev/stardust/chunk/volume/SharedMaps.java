@@ -3,6 +3,7 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestPart;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.cluster.file.AtomicWrite;
@@ -20,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -49,6 +51,8 @@ public final class SharedMaps {
 
     /** The parts of the maps that are being written or refreshed. */
     private final List<List<ManifestPart>> busy = new ArrayList<>();
+
+    private volatile BooleanSupplier hasOlderReaders = () -> false;
 
     public SharedMaps(ChunkStore store) {
         this.store = store;
@@ -112,11 +116,20 @@ public final class SharedMaps {
     }
 
     private void publish(Manifest manifest, ChunkId root, boolean trustsIndex) throws IOException {
-        if (HostSystem.IS_LINUX && manifest.isLarge()) {
+        if (HostSystem.IS_LINUX && getsParts(manifest)) {
             publishParts(manifest, root);
         } else if (HostSystem.IS_LINUX) {
             publishWhole(manifest, root, trustsIndex ? ExtentFile.Kind.SHARED_TRUSTING_INDEX : ExtentFile.Kind.SHARED);
         }
+    }
+
+    private boolean getsParts(Manifest manifest) {
+        return manifest.isLarge() && (manifest.count() > ManifestStore.MAX_EXTENTS || !hasOlderReaders.getAsBoolean());
+    }
+
+    /** Writes maps without parts while the condition holds, because a worker of an older version cannot read parts. */
+    public void writeWholeMapsWhile(BooleanSupplier condition) {
+        hasOlderReaders = condition;
     }
 
     /** Checks the file again, so that a damaged map is replaced. */
@@ -186,7 +199,7 @@ public final class SharedMaps {
 
     private MapLocations locations(ManifestPart part) throws IOException {
         MapLocations known = refreshed.get(part.id());
-        if (known == null) {
+        if (known == null || known.wasChangedByOthers()) {
             known = openPart(part);
             known.refresh();
             refreshed.put(part.id(), known);
@@ -220,7 +233,7 @@ public final class SharedMaps {
      * link.
      */
     public void writeNext(Path file, Manifest manifest, ChunkId root) throws IOException {
-        if (manifest.isLarge()) {
+        if (getsParts(manifest)) {
             link(file, manifest, root);
         } else {
             ExtentMap.writeArriving(file, manifest, root, store);
@@ -300,7 +313,20 @@ public final class SharedMaps {
     /** Updates all maps that list one of these chunks. */
     public void redirect(Set<ChunkId> moved) throws IOException {
         Set<ChunkId> done = new HashSet<>();
-        for (ChunkId root : roots()) {
+        List<ChunkId> roots;
+        List<ChunkId> unlisted;
+        synchronized (this) {
+            roots = roots();
+            unlisted = busy.stream().flatMap(List::stream).map(ManifestPart::id).toList();
+        }
+        for (ChunkId part : unlisted) {
+            synchronized (this) {
+                if (refreshed.containsKey(part) && done.add(part)) {
+                    refreshed.get(part).redirect(moved);
+                }
+            }
+        }
+        for (ChunkId root : roots) {
             ExtentMap map = find(root).orElse(null);
             for (int part = 0; map != null && part < map.parts().size(); part++) {
                 if (done.add(map.parts().get(part).id())) {
@@ -318,20 +344,27 @@ public final class SharedMaps {
 
     /** Deletes the maps that two successive calls did not list. One listing can miss a disk that is being renamed. */
     public synchronized void retain(Set<ChunkId> used) throws IOException {
-        Set<ChunkId> parts = new HashSet<>();
-        busy.forEach(list -> list.forEach(part -> parts.add(part.id())));
+        Set<ChunkId> inUse = new HashSet<>();
+        busy.forEach(list -> list.forEach(part -> inUse.add(part.id())));
+        Set<ChunkId> listed = new HashSet<>(inUse);
         boolean allKnown = true;
         for (ChunkId root : roots()) {
             Path file = file(store.folder(), root);
-            if (!deleteUnless(
-                    used.contains(root) || (Integer) Files.getAttribute(file, "unix:nlink") > 1, root, file)) {
+            boolean isUsed = used.contains(root) || (Integer) Files.getAttribute(file, "unix:nlink") > 1;
+            if (!deleteUnless(isUsed, root, file)) {
                 Optional<ExtentMap> map = find(root);
-                map.ifPresent(known -> known.parts().forEach(part -> parts.add(part.id())));
+                List<ChunkId> parts = map.stream()
+                        .flatMap(known -> known.parts().stream())
+                        .map(ManifestPart::id)
+                        .toList();
+                listed.addAll(parts);
+                inUse.addAll(isUsed ? parts : List.of());
                 allKnown &= map.isPresent();
             }
         }
+        refreshed.keySet().retainAll(inUse); // Garbage collection may now free the chunks of the others.
         for (ChunkId part : allKnown ? list(partDirectory()) : List.<ChunkId>of()) {
-            deleteUnless(parts.contains(part), part, partDirectory().resolve(part.hex()));
+            deleteUnless(listed.contains(part), part, partDirectory().resolve(part.hex()));
         }
     }
 
@@ -341,7 +374,7 @@ public final class SharedMaps {
             unused.remove(id);
             return false;
         }
-        refreshed.remove(id); // Garbage collection may now free its chunks.
+
         if (unused.add(id)) {
             return false;
         }

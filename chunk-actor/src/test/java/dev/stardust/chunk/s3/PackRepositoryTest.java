@@ -10,7 +10,10 @@ import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -415,5 +418,59 @@ class PackRepositoryTest {
         public void delete(String name) {
             objects.remove(name);
         }
+    }
+
+    private ChunkId store(Manifest manifest) throws IOException {
+        return ManifestStore.write(manifest, new ChunkSink() {
+            @Override
+            public int put(ChunkId id, ByteBuffer raw) {
+                chunks.put(id, new StoredChunk(id, raw.remaining(), false, raw));
+                return raw.remaining();
+            }
+
+            @Override
+            public void sync() {}
+        });
+    }
+
+    /** Returns how many chunks the backup has read from the cluster. */
+    private int backUpDisk(ChunkId root) throws IOException {
+        List<ChunkId> read = new ArrayList<>();
+        BucketBackup backup = new BucketBackup(List.of(root), List.of(), "state");
+        BackupStore store = new BackupStore(repository);
+        store.create(
+                BACKUP,
+                backup,
+                ids -> {
+                    read.addAll(ids);
+                    return ids.stream().map(chunks::get).toList();
+                },
+                fence,
+                Progress.NONE);
+        assertEquals(0, store.survey(backup).lostChunks());
+        return read.size();
+    }
+
+    @Test
+    void aLaterBackupOfALargeDiskReadsOnlyItsChangesUntilAPackIsLost() throws IOException {
+        List<ChunkId> data = upload(50, 100);
+        Set<String> dataPacks = repository.listPacks();
+        Manifest.Builder first = Manifest.builder(1L << 30);
+        for (int i = 0; i < 70_000; i++) {
+            first.add(100L * i, 100, data.get(random.nextInt(data.size())));
+        }
+        Manifest disk = first.build();
+        assertTrue(backUpDisk(store(disk)) > 80);
+
+        ChunkId changed = store(Manifest.builder(1L << 30)
+                .add(0, 100, upload(1, 100).get(0))
+                .keep(disk, 100, 1L << 30)
+                .build());
+        assertTrue(backUpDisk(changed) < 10);
+
+        for (String pack : dataPacks) {
+            repository.delete(pack);
+        }
+        assertTrue(backUpDisk(changed) > 80);
     }
 }

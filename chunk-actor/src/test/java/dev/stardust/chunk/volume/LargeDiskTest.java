@@ -167,17 +167,15 @@ class LargeDiskTest {
     }
 
     @Test
-    void aDamagedPartFailsItsReadsUntilTheNextStartReplacesIt() throws IOException {
+    void aLostPartFailsItsReadsUntilTheNextStartReplacesIt() throws IOException {
         ExtentMap map = ExtentMap.open(files().extents());
-        Files.writeString(
-                store.folder()
-                        .resolve("maps/parts")
-                        .resolve(map.parts().get(0).id().hex()),
-                "x".repeat(200));
+        Files.delete(store.folder()
+                .resolve("maps/parts")
+                .resolve(map.parts().get(0).id().hex()));
 
         assertThrows(IOException.class, () -> Disks.read(disk, 0, 4096));
         assertImageAt(EXTENTS - 1);
-        new SharedMaps(store).link(files().extents(), image, root);
+        maps.link(files().extents(), image, root);
         assertImageAt(0);
     }
 
@@ -192,5 +190,14 @@ class LargeDiskTest {
 
         maps.redirect(Set.of(store.put(ByteBuffer.wrap(content(1)))));
         assertImageAt(1, 1 + 9_000 * KINDS);
+    }
+
+    @Test
+    void aWorkerOfAnOlderVersionGetsAMapWithoutParts() throws IOException {
+        maps.writeWholeMapsWhile(() -> true);
+        Disks.write(disk, 0, Disks.random(99, 4096));
+
+        assertFalse(maps.find(snapshot()).orElseThrow().hasParts());
+        assertImageAt(1, EXTENTS - 1);
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.ops.backup;
 
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.s3.BucketEntry;
 import dev.stardust.chunk.s3.BucketTier;
@@ -76,7 +78,8 @@ public final class BackupRestorer {
 
     /** Creates the restorer of one backup. */
     public interface Factory {
-        BackupRestorer create(BucketEntry source, BackupState backup);
+        /** @param only null, or the selection to which {@code backup} has been reduced */
+        BackupRestorer create(BucketEntry source, BackupState backup, Buckets.RestoreSelection only);
     }
 
     private final Catalog catalog;
@@ -88,6 +91,7 @@ public final class BackupRestorer {
     private final VolumeContents contents;
     private final BucketEntry source;
     private final BackupState backup;
+    private final Buckets.RestoreSelection only;
     private final boolean hasKey;
     private final List<String> warnings = new ArrayList<>();
 
@@ -103,7 +107,9 @@ public final class BackupRestorer {
             FileExecutor io,
             VolumeContents contents,
             BucketEntry source,
-            BackupState backup) {
+            BackupState backup,
+            Buckets.RestoreSelection only) {
+        this.only = only;
         this.catalog = catalog;
         this.registry = registry;
         this.leader = leader;
@@ -151,9 +157,14 @@ public final class BackupRestorer {
         return new Buckets.RestoreResult(source.backup(), source.cluster(), backup.counts(), warnings, problems);
     }
 
+    /** Only the same restore may skip the objects that exist. */
+    private String startedSetting() {
+        return only == null ? STARTED : STARTED + "-" + Sha256.of(Json.write(only));
+    }
+
     /** Refuses a restore that cannot even begin. */
     private void prepare() {
-        if (!current().find(Kind.SETTINGS, STARTED).equals(Optional.of(source.backup()))) {
+        if (!current().find(Kind.SETTINGS, startedSetting()).equals(Optional.of(source.backup()))) {
             requireNoConflicts();
         }
         assignHosts();
@@ -187,7 +198,7 @@ public final class BackupRestorer {
         List<String> keys = new ArrayList<>(
                 backup.keys(Kind.IMAGES, Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS, Kind.DEPLOYMENTS));
         backup.volumes().keySet().forEach(name -> keys.add(Kind.VOLUMES.key(name)));
-        backup.vms().keySet().forEach(name -> keys.add(Kind.VMS.key(name)));
+        (only == null ? backup.vms() : backup.allVms()).keySet().forEach(name -> keys.add(Kind.VMS.key(name)));
         List<String> taken = keys.stream()
                 .filter(key -> state.get(key).isPresent())
                 .limit(LISTED_CONFLICTS)
@@ -196,16 +207,25 @@ public final class BackupRestorer {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot restore backup " + source.backup() + ": this cluster already has "
-                            + String.join(", ", taken) + ". Remove them, or restore into a new cluster");
+                            + String.join(", ", taken)
+                            + (only != null && only.volume() != null
+                                    ? ". Remove it, or choose another name with --as"
+                                    : ". Remove them, or restore into a new cluster"));
         }
     }
 
-    Buckets.RestoreResult run() throws IOException {
+    /** A selection is downloaded first, because the background download would fetch the whole backup. */
+    Buckets.RestoreResult run(Progress progress) throws IOException {
         prepare();
-        bucketTier.state().register(source);
+        if (only == null) {
+            bucketTier.state().register(source);
+        } else {
+            bucketTier.copy(source, backup.toBackup(), progress);
+        }
         await(catalog.change(
                 "starting a restore",
-                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
+                picture ->
+                        new Change<>(List.of(), List.of(Kind.SETTINGS.put(startedSetting(), source.backup())), null)));
         restoreEntries();
         restoreSubnet();
         Map<String, String> failures = new ConcurrentHashMap<>();
@@ -229,12 +249,13 @@ public final class BackupRestorer {
         }
         // Stopped VMs reserve memory too, so they come last. One that does not fit still has its snapshot.
         addVms(backup.stopped(), false)
-                .forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
+                .forEach((vm, why) -> warnings.add("stopped VM " + vm
+                        + (only == null ? " was restored only as a snapshot: " : " was not restored: ") + why));
         // The reserve would refuse the VMs in a cluster with fewer hosts.
         putMissing(List.of(RESERVE));
         await(catalog.change(
                 "finishing a restore",
-                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(STARTED)), null)));
+                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(startedSetting())), null)));
         return result(List.of());
     }
 

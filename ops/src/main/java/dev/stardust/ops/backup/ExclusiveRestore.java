@@ -7,10 +7,12 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Buckets.RestoreResult;
+import dev.stardust.ops.resource.Buckets.RestoreSelection;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
@@ -27,16 +29,21 @@ final class ExclusiveRestore {
     /** The setting that names the node process that runs a restore. It no longer counts once that process has exited. */
     private static final String HOST = "restoring-host";
 
-    private record Run(BucketEntry source, CompletableFuture<RestoreResult> result) {}
+    private record Run(BucketEntry source, RestoreSelection only, CompletableFuture<RestoreResult> result) {}
 
     private final AtomicReference<Run> running = new AtomicReference<>();
 
     /** Runs the restore. If this node is already restoring that backup, waits for that result instead. Blocks. */
-    RestoreResult run(Identity identity, Catalog catalog, BucketEntry source, FileWork<RestoreResult> restore) {
+    RestoreResult run(
+            Identity identity,
+            Catalog catalog,
+            BucketEntry source,
+            RestoreSelection only,
+            FileWork<RestoreResult> restore) {
         String backup = source.backup();
-        Run own = new Run(source, new CompletableFuture<>());
+        Run own = new Run(source, only, new CompletableFuture<>());
         Run first = running.updateAndGet(other -> other == null ? own : other);
-        if (!first.source().equals(source)) {
+        if (!first.source().equals(source) || !Objects.equals(first.only(), only)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot restore backup " + backup

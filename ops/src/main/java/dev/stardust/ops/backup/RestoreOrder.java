@@ -28,6 +28,7 @@ final class RestoreOrder {
     /** How long a dependency may take to boot, while it reads its disks from the bucket. */
     private static final int BOOT_S = 600;
 
+    private static final int MAX_DELAYS = 16;
     private static final RetryPolicy WATCH = RetryPolicy.everyMs(300);
 
     private final Map<String, VmEntry> vms;
@@ -50,12 +51,40 @@ final class RestoreOrder {
                         }
                     }
                 });
+        if (vms.values().stream().anyMatch(vm -> stages.getOrDefault(vm.ruled().with(), 0) > stageOf(vm))) {
+            delayCompanions();
+        }
     }
 
-    /** A VM cannot be placed before the VM that it must run with. */
+    /** Moves each VM to the stage of the VM that it must run with, and its dependents after it. A cycle stops that. */
+    private void delayCompanions() {
+        for (int round = 0;
+                round < MAX_DELAYS && vms.values().stream().anyMatch(vm -> earliestStage(vm) > stageOf(vm));
+                round++) {
+            vms.forEach((name, vm) -> stages.merge(name, earliestStage(vm), Math::max));
+        }
+    }
+
+    private int earliestStage(VmEntry vm) {
+        int afterDependencies = vms.values().stream()
+                .filter(other -> dependsOn(vm, other))
+                .mapToInt(other -> stageOf(other) + 1)
+                .max()
+                .orElse(0);
+        return Math.max(afterDependencies, stages.getOrDefault(vm.ruled().with(), 0));
+    }
+
     private int stageOf(VmEntry vm) {
-        return Math.max(
-                stages.get(vm.spec().name()), stages.getOrDefault(vm.ruled().with(), 0));
+        return stages.get(vm.spec().name());
+    }
+
+    private static boolean dependsOn(VmEntry vm, VmEntry other) {
+        Startup own = vm.ruled().startup();
+        Startup theirs = other.ruled().startup();
+        return own != null
+                && theirs != null
+                && other.deployment().equals(vm.deployment())
+                && own.dependsOn().containsKey(theirs.entry());
     }
 
     /**
@@ -84,17 +113,7 @@ final class RestoreOrder {
     }
 
     private Optional<String> failedDependency(VmEntry vm, Collection<String> failed) {
-        Startup startup = vm.ruled().startup();
-        return failed.stream()
-                .filter(name -> {
-                    VmEntry other = vms.get(name);
-                    return startup != null
-                            && other.deployment().equals(vm.deployment())
-                            && other.ruled().startup() != null
-                            && startup.dependsOn()
-                                    .containsKey(other.ruled().startup().entry());
-                })
-                .findFirst();
+        return failed.stream().filter(name -> dependsOn(vm, vms.get(name))).findFirst();
     }
 
     /** Waits until a VM is healthy or complete if another one needs that. Returns the failure, if any. */

@@ -70,17 +70,23 @@ public final class RestoreService {
         }
         BucketEntry source = new BucketEntry(Role.RESTORING, url, listed.cluster(), listed.name());
         BackupStore store = new BackupStore(bucketTier.repository(source));
-        BucketBackup backup = store.read(listed);
-        BackupRestorer restorer = restorers.create(source, BackupState.of(backup));
+        BucketBackup whole = store.read(listed);
+        Buckets.RestoreSelection only = request.only();
+        BackupState state = only == null ? BackupState.of(whole) : BackupSelection.of(BackupState.of(whole), only);
+        BucketBackup backup = only == null ? whole : state.toBackup();
+        BackupRestorer restorer = restorers.create(source, state, only);
         if (!request.confirmed()) {
             return restorer.preview(request.check() ? restoreChecks.ofData(store, backup) : List.of());
         }
-        Buckets.RestoreResult result = restores.run(identity, catalog, source, () -> {
-            Buckets.RestoreResult restored = restorer.run();
-            eventLog.add("cluster", "", "backup " + listed.name() + " was restored from " + url);
+        Buckets.RestoreResult result = restores.run(identity, catalog, source, only, () -> {
+            Buckets.RestoreResult restored = restorer.run(job::progress);
+            eventLog.add(
+                    "cluster",
+                    "",
+                    (only == null ? "backup " : "a part of backup ") + listed.name() + " was restored from " + url);
             return restored;
         });
-        if (request.download()) {
+        if (request.download() && only == null) {
             bucketTier.download(source, job::progress);
         }
         return result;

@@ -103,7 +103,7 @@ public record SpecResolver(
                             }
                             String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
                             String here = picture.hostName(identity.hostId());
-                            List<VmEntry> entries = spec.vms().stream()
+                            List<VmEntry> unsized = spec.vms().stream()
                                     .map(vm -> SecretReferences.resolved(CpuBaseline.over(vm, picture), picture))
                                     .map(vm -> VmEntry.of(
                                             vm,
@@ -116,6 +116,7 @@ public record SpecResolver(
                                                     ? here
                                                     : hostName))
                                     .toList();
+                            List<VmEntry> entries = DockerVolumeSizes.applied(picture, spec.vms(), unsized);
                             entries.forEach(vm -> SpecRights.require(caller, vm.spec()));
                             for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
                                 CopyNetworks.requireListed(

@@ -120,6 +120,7 @@ final class VmRuntime {
         WorkerSettings workerSettings = workerSettings(launcher.classPath(), workerMain);
         workers = components.add(Components.await(
                 "reconnecting to running workers", Workers.open(workerSettings, storage.machineEvents(), launcher)));
+        storage.tiers().maps().writeWholeMapsWhile(workers::hasOtherBuilds);
         storage.machineEvents().checkDisksOf(workers);
         logs = new SerialLogs(DataLayout.vms(data), blocking);
         consoles = components.add(new Consoles(DataLayout.vms(data), blocking));

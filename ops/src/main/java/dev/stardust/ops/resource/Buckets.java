@@ -100,6 +100,7 @@ public final class Buckets {
      * @param download whether the job lasts until all data is downloaded
      * @param allowUnencrypted whether an encrypted cluster accepts an unencrypted backup, which is not authenticated
      * @param check whether a preview also checks that the bucket has all data and that the hosts have space for it
+     * @param only the part to restore; missing for the whole backup
      */
     public record RestoreRequest(
             @Needed String url,
@@ -107,13 +108,32 @@ public final class Buckets {
             boolean confirmed,
             boolean download,
             boolean allowUnencrypted,
-            boolean check) {
+            boolean check,
+            RestoreSelection only) {
+        /** Creates a request for the whole backup. */
+        public RestoreRequest(
+                String url,
+                String backup,
+                boolean confirmed,
+                boolean download,
+                boolean allowUnencrypted,
+                boolean check) {
+            this(url, backup, confirmed, download, allowUnencrypted, check, null);
+        }
+
         /** Creates a request without the check of the data. */
         public RestoreRequest(
                 String url, String backup, boolean confirmed, boolean download, boolean allowUnencrypted) {
             this(url, backup, confirmed, download, allowUnencrypted, false);
         }
     }
+
+    /**
+     * One volume or one deployment of a backup.
+     *
+     * @param name the name that the volume gets; missing for its own
+     */
+    public record RestoreSelection(String volume, String deployment, String name) {}
 
     /**
      * The result or preview of a restore.

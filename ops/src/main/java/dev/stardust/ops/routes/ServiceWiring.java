@@ -286,7 +286,7 @@ public final class ServiceWiring {
     }
 
     private static BackupRestorer.Factory restorers(Member member) {
-        return (source, backup) -> new BackupRestorer(
+        return (source, backup, only) -> new BackupRestorer(
                 member.catalog(),
                 member.registry(),
                 member.leader(),
@@ -295,7 +295,8 @@ public final class ServiceWiring {
                 member.io(),
                 volumeContents(member),
                 source,
-                backup);
+                backup,
+                only);
     }
 
     private static RestoreChecks restoreChecks(Member member) {

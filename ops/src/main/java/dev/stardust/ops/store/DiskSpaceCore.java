@@ -46,7 +46,7 @@ final class DiskSpaceCore {
         return Optional.of(mark(Kind.FULL, host, full));
     }
 
-    /** Returns the transaction that makes garbage collection urgent or ends that, if one is needed. */
+    /** Returns the transaction that sets or clears the mark for low space, if one is needed. */
     Optional<Txn> updateLowSpace(long freeBytes, long diskBytes, RegistryState known) {
         String name = LowSpace.nameOf(host);
         boolean was = known.get(Kind.GARBAGE.key(name)).isPresent();

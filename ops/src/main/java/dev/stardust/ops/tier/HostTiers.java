@@ -164,6 +164,10 @@ public final class HostTiers implements AutoCloseable {
         return store.stats().indexBytes() + balancer.memoryBytes() + BucketTier.indexBytes();
     }
 
+    public SharedMaps maps() {
+        return maps;
+    }
+
     public MemoryTier memory() {
         return memory;
     }

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -45,6 +46,9 @@ final class PinnedChunks implements TierBalancer.Pins {
 
     /** The sources whose chunks have reached L2. */
     private final Set<Source> settled = new HashSet<>();
+
+    /** The sources of which only the first {@link #MAX_PINNED} chunks are pinned. */
+    private final Set<Source> truncated = new HashSet<>();
 
     private LongHashSet pinned = new LongHashSet();
     private volatile String problem = "";
@@ -77,6 +81,7 @@ final class PinnedChunks implements TierBalancer.Pins {
         Set<Source> sources = sources();
         boolean changed = known.keySet().retainAll(sources);
         settled.retainAll(sources);
+        truncated.retainAll(sources);
         sources.removeAll(settled);
         String failure = "";
         for (Source source : sources) {
@@ -92,7 +97,9 @@ final class PinnedChunks implements TierBalancer.Pins {
                 failure = "cannot load all pinned chunks: " + e.getMessage();
             }
         }
-        problem = failure;
+        problem = failure.isEmpty() && !truncated.isEmpty()
+                ? "a pinned disk is too large, so only its first " + MAX_PINNED + " chunks are pinned"
+                : failure;
         if (changed) {
             pinned = new LongHashSet();
             known.values().stream().flatMapToLong(LongStream::of).forEach(pinned::add);
@@ -147,15 +154,16 @@ final class PinnedChunks implements TierBalancer.Pins {
         if (source instanceof Pinned pin) {
             Roots root = new Roots();
             root.addTold(pin.root());
+            Set<ChunkId> distinct = new LinkedHashSet<>();
             root.forEach(chunks, id -> {
-                if (ids.size() <= MAX_PINNED) {
-                    ids.add(id);
+                if (distinct.size() < MAX_PINNED) {
+                    distinct.add(id);
                 }
             });
-            if (ids.size() > MAX_PINNED) {
-                throw new IOException(
-                        "a pinned disk or memory has more than " + MAX_PINNED + " chunks. Run 'stardust tier unpin'");
+            if (distinct.size() == MAX_PINNED) {
+                truncated.add(source);
             }
+            ids.addAll(distinct);
         } else if (source instanceof Disk disk && !disk.movable()) {
             ManifestStore.forEach(disk.root(), chunks, ids::add);
         } else if (source instanceof Disk disk) {

@@ -4,7 +4,7 @@ import dev.stardust.chunk.volume.Headroom;
 import java.util.List;
 
 /**
- * Tells whether a host's disk is running out of space, which makes garbage collection urgent. The host records that
+ * Decides whether a host's disk is running out of space, which makes garbage collection urgent. The host records that
  * under the key {@code garbage/low-space-ID}, with its lease.
  *
  * <p>Internal: not part of the supported API.

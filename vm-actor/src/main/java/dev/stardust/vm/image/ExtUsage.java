@@ -1,5 +1,6 @@
 package dev.stardust.vm.image;
 
+import dev.stardust.chunk.format.LayerTable;
 import dev.stardust.chunk.volume.Volume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -27,10 +28,14 @@ public record ExtUsage(long sizeBytes, long usedBytes, int usedPercent) {
     /** Twice the descriptors of 8 TiB with the usual layout. */
     private static final long MAX_TABLE_BYTES = 8 << 20;
 
-    /** Measures the file system on a whole disk, or else on its largest partition that has one. */
+    /** Measures the file system of a whole disk or above its layers, or else that of its largest partition that has one. */
     public static Optional<ExtUsage> of(Volume volume) throws IOException {
         RawDisk disk = RawDisk.of(volume);
-        Optional<ExtUsage> usage = of(disk, 0);
+        Optional<LayerTable> layers = disk.has(0, LayerTable.BYTES)
+                ? LayerTable.parse(disk.read(0, LayerTable.BYTES), disk.sizeBytes())
+                : Optional.empty();
+        Optional<ExtUsage> usage =
+                of(disk, layers.map(LayerTable::writableOffset).orElse(0L));
         List<Partition> partitions = usage.isPresent()
                 ? List.of()
                 : PartitionTable.read(disk).stream()

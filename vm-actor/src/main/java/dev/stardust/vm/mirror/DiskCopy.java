@@ -3,6 +3,9 @@ package dev.stardust.vm.mirror;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DirtyBlocks;
@@ -10,6 +13,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.SharedMaps;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.util.Arrays;
@@ -31,6 +35,11 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
     private final NativeBuffer scratch = new NativeBuffer(2 * LAYOUT.pieceBytes());
 
     private final AtomicLong cachedBytes = new AtomicLong();
+
+    /** Null unless {@link #relateTo} was called. */
+    private ChunkId otherOrigin;
+
+    private ChunkSource manifests;
 
     /** The disk stays the caller's. */
     public DiskCopy(CopyPaths paths, MachineDisk disk) throws IOException {
@@ -64,12 +73,43 @@ public final class DiskCopy implements MirrorDisk, AutoCloseable {
 
     @Override
     public String origin() throws IOException {
-        return SharedMaps.rootOf(paths.extents()).hex();
+        return (otherOrigin == null ? SharedMaps.rootOf(paths.extents()) : otherOrigin).hex();
+    }
+
+    /**
+     * Describes this copy in relation to the origin of the primary copy, which a snapshot may have changed. Copies with
+     * different origins would be compared in all regions, also the empty ones.
+     */
+    public void relateTo(ChunkId origin, ChunkSource source) {
+        otherOrigin = origin;
+        manifests = source;
+    }
+
+    private void addOriginDifferences(BitSet regions) {
+        try {
+            ChunkId origin = SharedMaps.rootOf(paths.extents());
+            if (!otherOrigin.equals(origin)) {
+                Manifest own = read(origin);
+                Manifest other = read(otherOrigin);
+                own.forEachNotIn(other, i -> regions.set(LAYOUT.regionOf(own.offset(i)), LAYOUT.regions(own.end(i))));
+                other.forEachNotIn(
+                        own, i -> regions.set(LAYOUT.regionOf(other.offset(i)), LAYOUT.regions(other.end(i))));
+            }
+        } catch (IOException | UncheckedIOException unknown) {
+            regions.set(0, LAYOUT.regions(sizeBytes()));
+        }
+    }
+
+    private Manifest read(ChunkId root) throws IOException {
+        return root.isZero() ? Manifest.builder(sizeBytes()).build() : ManifestStore.read(root, manifests);
     }
 
     @Override
     public BitSet writtenRegions() {
         BitSet written = new BitSet();
+        if (otherOrigin != null) {
+            addOriginDifferences(written);
+        }
         DirtyBlocks blocks = disk.writtenBlocks();
         for (long block = blocks.next(0); block < blocks.size(); ) {
             int region = LAYOUT.regionOf(block * BLOCK_BYTES);

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 /**
  * The data that a worker wrote out while its guest was paused for a snapshot.
  *
- * @param links the directory with hard links to the frozen layers; unlike {@code folder}, it is never in memory
+ * @param links the directory with links to the frozen layers; unlike {@code folder}, it is never in memory
  * @param save the open save file of the persistent memory, which may be on another device than the links; or null
  * @param layers see {@link BaseExport.Reply}
  */

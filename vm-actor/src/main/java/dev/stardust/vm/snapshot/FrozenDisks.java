@@ -102,7 +102,7 @@ final class FrozenDisks {
         });
     }
 
-    /** Creates a directory with hard links to the frozen files of each disk. */
+    /** Creates a directory with links to the frozen files of each disk. */
     void link(ResolvedSpec vm, int[] layers, Path folder) throws IOException {
         Files.createDirectories(folder);
         for (int i = 0; i < layers.length; i++) {

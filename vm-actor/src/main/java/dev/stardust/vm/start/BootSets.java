@@ -10,6 +10,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -68,7 +69,7 @@ public final class BootSets implements DiskCache {
                 maps.refresh(root);
             }
             absent.forEach(memory::load);
-        } catch (IOException | CompletionException e) {
+        } catch (IOException | UncheckedIOException | CompletionException e) {
             LOG.info("starting VM {} without its boot set in memory: {}", user, Causes.text(e));
         }
     }
@@ -81,7 +82,7 @@ public final class BootSets implements DiskCache {
                 // Pinned chunks are loaded at their next read.
                 pin(user, root, lists.bootSet(ManifestStore.read(root, this::readLocal), list.get()));
             }
-        } catch (IOException e) {
+        } catch (IOException | UncheckedIOException e) {
             LOG.info("cannot pin the boot set of VM {}: {}", user, e.getMessage());
         }
     }

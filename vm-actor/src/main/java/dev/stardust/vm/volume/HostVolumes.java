@@ -33,6 +33,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -66,6 +67,9 @@ public final class HostVolumes {
     private static final String LEFTOVER = ".leftover-";
 
     private static final long BYTES_PER_MIB = 1 << 20;
+
+    /** A larger file system gets a layout whose tables take less space while it is empty. */
+    private static final long SPREAD_TABLES_BYTES = 256L << 30;
 
     /** The manifest id of a disk that contains only zeros. */
     private static final ChunkId ZEROS = ChunkId.ZERO;
@@ -425,18 +429,19 @@ public final class HostVolumes {
             file.truncate(sizeBytes);
         }
         String purpose = "to format a volume";
-        Tool.run(
-                "e2fsprogs",
-                purpose,
-                List.of(
-                        Tool.ofSystem("mkfs.ext4"),
-                        "-q",
-                        "-F",
-                        "-m",
-                        "0",
-                        "-E",
-                        "lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0",
-                        image.toString()));
+        List<String> mkfs = new ArrayList<>(List.of(
+                Tool.ofSystem("mkfs.ext4"),
+                "-q",
+                "-F",
+                "-m",
+                "0",
+                "-E",
+                "lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0"));
+        if (sizeBytes > SPREAD_TABLES_BYTES) {
+            mkfs.addAll(List.of("-O", "meta_bg,^resize_inode", "-G", "256"));
+        }
+        mkfs.add(image.toString());
+        Tool.run("e2fsprogs", purpose, mkfs);
         Tool.run(
                 "e2fsprogs",
                 purpose,

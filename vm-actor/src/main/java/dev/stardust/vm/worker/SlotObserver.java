@@ -59,6 +59,8 @@ final class SlotObserver implements WorkerHandle.Observer {
                     new MachineInfo(
                             vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
         }
+        slot.ofOtherBuild = slot.found && !workers.build.equals(hello.build());
+        workers.noteBuilds();
         slot.retired |= slot.found
                 && (!workers.build.equals(hello.build())
                         || lostRamDirectory(worker.folder())
@@ -102,6 +104,7 @@ final class SlotObserver implements WorkerHandle.Observer {
         String reason = workers.fence.deathReason(worker.id(), how);
         String logTail = WorkerProcess.logTail(worker.folder());
         workers.slots.remove(worker.id());
+        workers.noteBuilds();
         if (!slot.ending) {
             log.warn("{}; the end of its log:\n{}", reason, logTail);
         }

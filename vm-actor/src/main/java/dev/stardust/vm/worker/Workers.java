@@ -52,6 +52,8 @@ public final class Workers implements AutoCloseable {
     final WorkerFence fence = new WorkerFence();
     final WorkerChoice choice;
     final String build;
+
+    private volatile boolean otherBuilds;
     volatile boolean closing;
 
     private Workers(WorkerSettings settings, WorkersListener listener, WorkerLauncher launcher) {
@@ -536,5 +538,14 @@ public final class Workers implements AutoCloseable {
             log.warn("{}", failure.toString());
             return null;
         });
+    }
+
+    /** Returns whether a worker of another version is running. Thread safe. Internal: not part of the supported API. */
+    public boolean hasOtherBuilds() {
+        return otherBuilds;
+    }
+
+    void noteBuilds() {
+        otherBuilds = slots.values().stream().anyMatch(slot -> slot.ofOtherBuild);
     }
 }

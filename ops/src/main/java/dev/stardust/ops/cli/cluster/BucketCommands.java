@@ -15,6 +15,7 @@ import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Usage;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -77,11 +78,20 @@ public final class BucketCommands {
 
     /** Prints the content of a backup. A dry run also checks its data, and fails if the restore would. */
     static Buckets.RestoreResult previewRestore(
-            ApiClient client, String url, String backup, boolean allowUnencrypted, boolean dryRun) {
+            ApiClient client,
+            String url,
+            String backup,
+            boolean allowUnencrypted,
+            boolean dryRun,
+            Buckets.RestoreSelection only) {
+        if (only != null) {
+            client.ask(
+                    Usage.FILE_SYSTEMS, null); // An older node lacks this request, and would restore the whole backup.
+        }
         Buckets.RestoreResult plan = Jobs.result(
                 client,
                 Buckets.RESTORE,
-                new Buckets.RestoreRequest(completeUrl(url), backup, false, false, allowUnencrypted, dryRun),
+                new Buckets.RestoreRequest(completeUrl(url), backup, false, false, allowUnencrypted, dryRun, only),
                 "");
         PrintStream out = CliContext.current().out();
         out.println("backup " + plan.name() + " of cluster " + plan.cluster());
@@ -96,20 +106,26 @@ public final class BucketCommands {
                             + plan.problems().stream().map(Printable::of).collect(Collectors.joining("\n")));
         }
         warn(plan.problems());
-        if (plan.counts().getOrDefault("vms", 0) > 0) {
+        if (only == null && plan.counts().getOrDefault("vms", 0) > 0) {
             out.println("the VMs will start; MAKE SURE THAT THEIR OLD HOSTS ARE POWERED OFF, or they may run twice");
         }
         return plan;
     }
 
     static void restore(
-            ApiClient client, String url, Buckets.RestoreResult plan, boolean waits, boolean allowUnencrypted) {
+            ApiClient client,
+            String url,
+            Buckets.RestoreResult plan,
+            boolean waits,
+            boolean allowUnencrypted,
+            Buckets.RestoreSelection only) {
         Buckets.RestoreResult done = Interruption.noting(
                 "the restore continues in the background: see 'stardust job ls'",
                 () -> Jobs.run(
                         client,
                         Buckets.RESTORE,
-                        new Buckets.RestoreRequest(completeUrl(url), plan.name(), true, waits, allowUnencrypted),
+                        new Buckets.RestoreRequest(
+                                completeUrl(url), plan.name(), true, waits, allowUnencrypted, false, only),
                         "downloading",
                         soFar -> {}));
         warn(done.warnings().stream()
@@ -118,7 +134,7 @@ public final class BucketCommands {
         CliContext.current()
                 .out()
                 .println(
-                        waits
+                        waits || only != null
                                 ? "restored, and all data is downloaded"
                                 : "restored; the remaining data is downloaded in the background: see 'stardust cluster buckets ls'");
     }

@@ -290,15 +290,18 @@ final class ClusterAdminCommands {
             }
         }
 
-        int restoreFromBucket(String url, String backup, boolean waits, boolean allowUnencrypted) throws IOException {
+        int restoreFromBucket(
+                String url, String backup, boolean waits, boolean allowUnencrypted, Buckets.RestoreSelection only)
+                throws IOException {
             if (!yes) {
                 CliContext.current().requirePlainJvm(); // The confirmation reads the terminal.
             }
             ApiClient client = node.client();
-            Buckets.RestoreResult plan = BucketCommands.previewRestore(client, url, backup, allowUnencrypted, dryRun);
+            Buckets.RestoreResult plan =
+                    BucketCommands.previewRestore(client, url, backup, allowUnencrypted, dryRun, only);
             if (!dryRun) {
                 confirm();
-                BucketCommands.restore(client, url, plan, waits, allowUnencrypted);
+                BucketCommands.restore(client, url, plan, waits, allowUnencrypted, only);
             }
             return 0;
         }
@@ -401,6 +404,21 @@ final class ClusterAdminCommands {
                 description = "With --from, restore this backup (default: the latest).")
         private String name;
 
+        @Option(names = "--volume", paramLabel = "NAME", description = "With --from, restore only this volume.")
+        private String volume;
+
+        @Option(
+                names = "--as",
+                paramLabel = "NAME",
+                description = "With --volume, give the restored volume this name (default: its own).")
+        private String newName;
+
+        @Option(
+                names = "--deployment",
+                paramLabel = "NAME",
+                description = "With --from, restore only this deployment, with its volumes and secrets.")
+        private String deployment;
+
         @Option(names = "--wait", description = "With --from, wait until all data is downloaded.")
         private boolean waits;
 
@@ -411,8 +429,15 @@ final class ClusterAdminCommands {
 
         @Override
         public Integer call() throws IOException {
+            Buckets.RestoreSelection only = volume == null && deployment == null && newName == null
+                    ? null
+                    : new Buckets.RestoreSelection(volume, deployment, newName);
             if (bucket != null && file == null && data == null) {
-                return restoreFromBucket(bucket, name, waits, allowUnencrypted);
+                return restoreFromBucket(bucket, name, waits, allowUnencrypted, only);
+            }
+            if (only != null) {
+                throw new CliException(
+                        CliException.USAGE, "--volume, --deployment and --as need --from s3://BUCKET/PREFIX");
             }
             if (file == null || looksLikeBucket(file) || bucket != null || name != null || waits || allowUnencrypted) {
                 throw new CliException(

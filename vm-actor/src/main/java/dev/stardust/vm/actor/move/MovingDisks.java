@@ -22,6 +22,7 @@ import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.host.CopyTransfer;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -125,7 +126,7 @@ public final class MovingDisks {
                 for (int i = 0; i < manifest.count(); i++) {
                     ids.add(manifest.id(i));
                 }
-            } catch (IOException e) {
+            } catch (IOException | UncheckedIOException e) {
                 // The move may not need this image.
                 LOG.info("cannot read the manifest {} of a loading image: {}", disk, Causes.text(e));
             }

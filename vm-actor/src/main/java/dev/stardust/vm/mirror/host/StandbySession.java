@@ -1,5 +1,6 @@
 package dev.stardust.vm.mirror.host;
 
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.cluster.background.Background;
@@ -38,6 +39,8 @@ final class StandbySession {
             if (Keyring.of(paths.delta()).isPresent()) {
                 Background.shared().run("mirror-encrypt", () -> encrypt(disk));
             }
+            copy.relateTo(
+                    ChunkId.ofHex(hello.origin()), context.files().chunks().tier());
             MirrorStandby standby = new MirrorStandby(hello, record, copy, context.records()::store, this::respond);
             while (true) {
                 MirrorMessage message = connection.receive();
