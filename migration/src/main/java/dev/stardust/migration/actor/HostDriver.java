@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.WorkerCommand;
@@ -13,7 +14,6 @@ import dev.stardust.vm.actor.move.MovingDisks;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,6 +1,7 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -24,7 +25,6 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.move.MovingDisks;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;

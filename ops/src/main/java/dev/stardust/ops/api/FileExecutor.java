@@ -1,8 +1,8 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.start.BlockingTasks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;

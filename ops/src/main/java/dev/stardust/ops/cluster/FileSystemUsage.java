@@ -18,7 +18,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Asks all hosts how full their volumes and root disks are. A host that does not respond is left out. */
-public record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
+record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
     public CompletionStage<Usage.FileSystem[]> list() {

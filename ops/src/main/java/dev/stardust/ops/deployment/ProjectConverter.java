@@ -1,6 +1,7 @@
 package dev.stardust.ops.deployment;
 
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -9,7 +10,6 @@ import dev.stardust.ops.api.Subrequests;
 import dev.stardust.ops.compose.Translation;
 import dev.stardust.ops.compose.UploadedProject;
 import dev.stardust.ops.resource.Dashboard;
-import dev.stardust.vm.start.BlockingTasks;
 import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;

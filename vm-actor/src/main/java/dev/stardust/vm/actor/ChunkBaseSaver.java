@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -11,7 +12,6 @@ import dev.stardust.vm.snapshot.SnapshotHost;
 import dev.stardust.vm.snapshot.Snapshotter;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.volume.VolumeContents;
 import dev.stardust.vm.worker.RemoteMachine;

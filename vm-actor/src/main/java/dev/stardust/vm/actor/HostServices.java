@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.hotplug.ChangeJournal;
 import dev.stardust.vm.hotplug.HotplugHost;
@@ -13,7 +14,6 @@ import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.sleep.Hibernation;
 import dev.stardust.vm.sleep.SleepImage;
 import dev.stardust.vm.sleep.SleepPorts;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.DiskGrowth;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.HypervisorChoice;

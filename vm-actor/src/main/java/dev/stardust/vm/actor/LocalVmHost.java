@@ -2,12 +2,12 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.actor.hook.StandardHooks;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;

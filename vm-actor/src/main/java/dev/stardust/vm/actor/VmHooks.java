@@ -1,9 +1,9 @@
 package dev.stardust.vm.actor;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.BlockingTasks;
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.BlockingTasks;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

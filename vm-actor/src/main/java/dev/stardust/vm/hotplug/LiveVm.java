@@ -1,5 +1,6 @@
 package dev.stardust.vm.hotplug;
 
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -10,7 +11,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.Shape;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.HotplugOps;

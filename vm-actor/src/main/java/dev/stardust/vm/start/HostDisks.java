@@ -14,6 +14,7 @@ import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.disk.OutboxFile;

@@ -1,6 +1,7 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.guest.GuestWarmUp;

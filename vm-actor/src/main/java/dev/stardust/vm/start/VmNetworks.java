@@ -1,6 +1,7 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.hypervisor.memory.ProcessMemory;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;

@@ -3,8 +3,8 @@ package dev.stardust.vm.actor;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

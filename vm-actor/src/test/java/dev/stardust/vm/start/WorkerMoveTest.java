@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;

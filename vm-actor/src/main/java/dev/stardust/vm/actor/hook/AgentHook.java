@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.GuestWork;
@@ -8,7 +9,6 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.guest.GuestAgents;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import java.io.IOException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;

@@ -1,10 +1,10 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.BootKey;
 import dev.stardust.vm.start.Preparation;
 import java.io.IOException;

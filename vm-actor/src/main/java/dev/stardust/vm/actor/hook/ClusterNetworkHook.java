@@ -2,6 +2,7 @@ package dev.stardust.vm.actor.hook;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.GuestWork;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
@@ -14,7 +15,6 @@ import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.overlay.ClusterNetwork;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

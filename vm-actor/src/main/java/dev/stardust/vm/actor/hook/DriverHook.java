@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
@@ -9,7 +10,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.host.Driver;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;

@@ -1,9 +1,9 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import dev.stardust.vm.folder.HostFolders;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

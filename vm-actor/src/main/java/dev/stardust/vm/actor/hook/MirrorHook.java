@@ -2,6 +2,8 @@ package dev.stardust.vm.actor.hook;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.BlockingTasks;
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import dev.stardust.vm.actor.VmRecord;
@@ -11,8 +13,6 @@ import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.mirror.host.HostMirrors;
-import dev.stardust.vm.start.BlockingTasks;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.GuestWork;
@@ -14,7 +15,6 @@ import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.network.BusyPorts;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.FreePorts;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.actor.GuestWork;
 import dev.stardust.vm.actor.HostServices;
@@ -8,7 +9,6 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.SaveDirectories;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,12 +1,12 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.start.SavedMemories;

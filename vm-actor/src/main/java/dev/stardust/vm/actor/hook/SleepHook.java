@@ -1,11 +1,11 @@
 package dev.stardust.vm.actor.hook;
 
+import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.sleep.Hibernation;
-import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.Optional;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor.lifecycle;
 
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.Reconfigure;
@@ -12,7 +13,6 @@ import dev.stardust.vm.hotplug.LiveVm;
 import dev.stardust.vm.hotplug.Reconfiguration;
 import dev.stardust.vm.hotplug.RestartReasons;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.start.BlockingTasks;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

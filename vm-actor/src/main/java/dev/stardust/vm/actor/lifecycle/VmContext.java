@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor.lifecycle;
 
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.GuestWork;
@@ -11,7 +12,6 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.Objects;

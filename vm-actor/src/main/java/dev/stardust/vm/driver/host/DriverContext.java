@@ -1,8 +1,8 @@
 package dev.stardust.vm.driver.host;
 
 import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.memory.Admission;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.BootCache;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.HypervisorChoice;

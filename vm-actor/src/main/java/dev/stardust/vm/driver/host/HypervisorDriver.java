@@ -1,5 +1,6 @@
 package dev.stardust.vm.driver.host;
 
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -7,7 +8,6 @@ import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
-import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.LazyMemoryLoader;
 import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.MachineRequests.Loading;

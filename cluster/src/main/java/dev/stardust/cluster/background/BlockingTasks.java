@@ -1,4 +1,4 @@
-package dev.stardust.vm.start;
+package dev.stardust.cluster.background;
 
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
