@@ -20,16 +20,26 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Plants each problem of a status command in the responses that {@code stardust doctor} gets. */
 class StatusChecksTest {
     private final Map<String, String> responses = new HashMap<>(Map.of(
-            "/nodes", "[{'name':'a','state':'alive','freeMib':512,'reason':''}]",
-            "/kernels", "[{'name':'k','default':true}]",
-            "/vms", "[{'name':'v','state':'running','reason':''},{'name':'w','state':'stopped','reason':'requested'}]",
-            "/deployments", "[{'name':'d','status':'updating'}]",
-            "/volumes", "[{'name':'v','copies':{'state':'single','reason':''}}]",
-            "/tiers", "{'hosts':[{'name':'a','problem':'','tiers':[{'tier':'l2','problem':''}]}]}",
-            "/cluster/buckets", "[{'name':'s3://b','problem':''}]",
+            "/nodes",
+            "[{'name':'a','state':'alive','freeMib':512,'reason':''}]",
+            "/kernels",
+            "[{'name':'k','default':true}]",
+            "/vms",
+            "[{'name':'v','state':'running','reason':''},{'name':'w','state':'stopped','reason':'requested'}]",
+            "/deployments",
+            "[{'name':'d','status':'updating'}]",
+            "/volumes",
+            "[{'name':'v','copies':{'state':'single','reason':''}}]",
+            "/tiers",
+            "{'hosts':[{'name':'a','problem':'','tiers':[{'tier':'l2','problem':''}]}]}",
+            "/cluster/buckets",
+            "[{'name':'s3://b','problem':''}]",
             "/cluster/encryption",
-                    "{'state':'off','hosts':[{'name':'a','state':'off','problem':'no key','warnings':[]}]}",
-            "/usage", "{'warnings':[]}"));
+            "{'state':'off','hosts':[{'name':'a','state':'off','problem':'no key','warnings':[]}]}",
+            "/usage/file-systems",
+            "[{'kind':'volume','name':'v','usedPercent':89}]",
+            "/usage",
+            "{'warnings':[]}"));
 
     private List<Finding> problems() {
         StatusChecks.Api api = new StatusChecks.Api() {
@@ -74,6 +84,8 @@ class StatusChecksTest {
             /cluster/buckets | [{'name':'s3://b','problem':'denied'}] | s3://b: denied
             /cluster/encryption | {'state':'converting','hosts':[]} | not finished
             /cluster/encryption | {'state':'encrypted','hosts':[{'name':'a','state':'encrypted','warnings':['old key']}]} | old key
+            /usage/file-systems | [{'kind':'volume','name':'v','usedPercent':90}] | volume v is 90% full
+            /usage/file-systems | [{'kind':'root-disk','name':'v','usedPercent':99}] | root disk of v is 99% full
             /usage | {'warnings':['damaged']} | damaged
             /usage | | not checked
             """)
