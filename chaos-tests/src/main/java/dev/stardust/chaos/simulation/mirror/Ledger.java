@@ -23,7 +23,9 @@ final class Ledger {
         Arrays.fill(zeroed, first, first + count, nextWrite());
     }
 
-    long lastWrite() { return writes; }
+    long lastWrite() {
+        return writes;
+    }
 
     void acknowledge(Flushed flushed) {
         flushes++;

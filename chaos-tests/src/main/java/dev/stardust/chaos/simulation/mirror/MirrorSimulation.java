@@ -107,9 +107,11 @@ public final class MirrorSimulation {
 
     private void moveTo(String owner) {
         MirrorWorld.State now = world.state();
-if (!owner.equals(now.owner())) {
-world.hosts.get(owner).stopGuest(); // A host stops its VM of an earlier placement before it starts the new one.
-}
+        if (!owner.equals(now.owner())) {
+            world.hosts
+                    .get(owner)
+                    .stopGuest(); // A host stops its VM of an earlier placement before it starts the new one.
+        }
         world.publish(now.era(), now.entry(), owner, null, now.alive());
     }
 

@@ -42,7 +42,7 @@ final class MirrorWorld {
     private Set<SimulatedCopy> newest;
 
     /** For each recovery that has lost acknowledged writes, the copies that have them. */
-private final List<Set<SimulatedCopy>> forks = new ArrayList<>();
+    private final List<Set<SimulatedCopy>> forks = new ArrayList<>();
 
     private int ids;
 
@@ -134,8 +134,8 @@ private final List<Set<SimulatedCopy>> forks = new ArrayList<>();
     /** A recovery may lose writes only if no copy that has them took part. */
     private void endRecovery(MirrorEntry reported) {
         // A later recovery may continue from a copy that an earlier one has left out.
-forks.removeIf(fork -> inSyncCopies().stream().anyMatch(fork::contains));
-boolean tookPart = reported.copies().stream()
+        forks.removeIf(fork -> inSyncCopies().stream().anyMatch(fork::contains));
+        boolean tookPart = reported.copies().stream()
                 .flatMap(copy -> find(copy).stream())
                 .anyMatch(
                         copy -> newest.contains(copy) && ledger.missingIn(copy).isEmpty());

@@ -14,7 +14,7 @@ final class SimulatedGuest {
     private final long generation;
     private Ledger.Flushed flushing;
     private long flushId;
-private long lastWrite;
+    private long lastWrite;
 
     /** A failed write leaves its region dirty until the next flush. */
     private boolean hadError;
@@ -50,8 +50,16 @@ private long lastWrite;
             } else if (flushing == null && world.time.random.nextInt(3) == 0) {
                 flush();
             } else if (source.hasCapacity()) {
-                try { write(); } finally { lastWrite = world.ledger.lastWrite(); } } } catch (IOException e) {
-hadError = true; } }
+                try {
+                    write();
+                } finally {
+                    lastWrite = world.ledger.lastWrite();
+                }
+            }
+        } catch (IOException e) {
+            hadError = true;
+        }
+    }
 
     private void write() throws IOException {
         wroteAsFormerWriter |= !equals(world.latestGuest);
@@ -67,11 +75,14 @@ hadError = true; } }
                     offset,
                     SimulatedCopy.bytesOf(LongStream.generate(world.ledger::nextWrite)
                             .limit(count)
-.toArray())); } }
+                            .toArray()));
+        }
+    }
 
     private void flush() throws IOException {
         // The flush of a former writer says nothing about the writes of its successor.
-Ledger.Flushed content = new Ledger.Flushed(copy.cached.clone(), equals(world.latestGuest) ? world.ledger.nextWrite() : lastWrite);
+        Ledger.Flushed content = new Ledger.Flushed(
+                copy.cached.clone(), equals(world.latestGuest) ? world.ledger.nextWrite() : lastWrite);
         flushId = source.flush();
         // A flush without a write since the last one completes at once, and promises nothing new.
         flushing = source.isConfirmed(flushId) ? null : content;
