@@ -84,6 +84,7 @@ final class SoakParts {
                 SoakPart.of("kills", "soak kills --times 2"),
                 SoakPart.of("leases", "soak leases --minutes 10"),
                 SoakPart.of("link", "soak link"),
+                SoakPart.of("churn", "soak churn"),
                 SoakPart.of("postgres", "soak postgres"),
                 SoakPart.of("postgres-vm", "soak postgres --runtime vm --kills 4"),
                 SoakPart.of("chaos", "chaos")));

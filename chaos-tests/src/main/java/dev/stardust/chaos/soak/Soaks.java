@@ -13,6 +13,7 @@ public final class Soaks {
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
         all.put("all", new PartsCommand.All());
+        all.put("churn", new ChurnCommand());
         all.put("core", new PartsCommand.Core());
         all.put("hostile", new HostileCommand());
         all.put("kills", new KillsCommand());

@@ -243,8 +243,18 @@ class BucketBackupTest {
                     "saved\n", cluster.out("run --rm --runtime container --net none -v old:/data app cat /data/file"));
             assertEquals("later\n", cluster.operator.shell("db", "cat /data/file"));
 
+            cluster.out(restore + " --deployment shop --as copy");
+            assertEquals(List.of("running", "running"), cluster.states("copy-db", "copy-web"));
+            assertEquals("saved\n", cluster.operator.shell("copy-db", "cat /data/file"));
+            assertEquals("later\n", cluster.operator.shell("db", "cat /data/file"));
+            cluster.operator
+                    .with("deploy --name copy", file.replace("name: shop", "name: shop, prefix: true"))
+                    .ok();
+            assertEquals("saved\n", cluster.operator.shell("copy-db", "cat /data/file"));
+            cluster.out("deployment rm --force copy");
+
             cluster.out("deployment rm --force shop");
-            cluster.out("volume rm data old other");
+            cluster.out("volume rm data old other copy-data");
             cluster.out("prune");
             cluster.out(restore + " --deployment shop");
             assertEquals("healthy", cluster.operator.of("db", "health"));

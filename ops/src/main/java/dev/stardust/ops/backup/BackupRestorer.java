@@ -208,8 +208,8 @@ public final class BackupRestorer {
                     ErrorCode.CONFLICT,
                     "cannot restore backup " + source.backup() + ": this cluster already has "
                             + String.join(", ", taken)
-                            + (only != null && only.volume() != null
-                                    ? ". Remove it, or choose another name with --as"
+                            + (only != null
+                                    ? ". Remove that, or choose another name with --as"
                                     : ". Remove them, or restore into a new cluster"));
         }
     }

@@ -22,13 +22,16 @@ final class BackupSelection {
     private BackupSelection() {}
 
     static BackupState of(BackupState all, RestoreSelection only) {
-        if ((only.volume() == null) == (only.deployment() == null) || (only.name() != null && only.volume() == null)) {
-            throw new ClusterException(
-                    ErrorCode.USAGE, "select either a volume or a deployment. Only a volume can get another name");
+        if ((only.volume() == null) == (only.deployment() == null)) {
+            throw new ClusterException(ErrorCode.USAGE, "select either a volume or a deployment");
         }
-        return only.volume() != null
-                ? volume(all, only.volume(), Objects.requireNonNullElse(only.name(), only.volume()))
-                : deployment(all, only.deployment());
+        if (only.volume() != null) {
+            return volume(all, only.volume(), Objects.requireNonNullElse(only.name(), only.volume()));
+        }
+        BackupState deployment = deployment(all, only.deployment());
+        return only.name() == null || only.name().equals(only.deployment())
+                ? deployment
+                : RenamedDeployment.of(deployment, only.deployment(), only.name());
     }
 
     private static BackupState volume(BackupState all, String volume, String name) {

@@ -131,7 +131,7 @@ public final class Buckets {
     /**
      * One volume or one deployment of a backup.
      *
-     * @param name the name that the volume gets; missing for its own
+     * @param name the name that it gets; missing for its own
      */
     public record RestoreSelection(String volume, String deployment, String name) {}
 

@@ -40,7 +40,7 @@ public record VolumeMount(
     /** The minimum size. A smaller volume cannot hold the ext4 metadata. */
     public static final int LEAST_SIZE_MIB = 16;
 
-    /** The maximum size. A worker needs 32 bytes of memory per MiB to track allocated blocks. */
+    /** The maximum size. */
     public static final int MOST_SIZE_MIB = 8 << 20;
 
     private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9_.-]{0,62}");

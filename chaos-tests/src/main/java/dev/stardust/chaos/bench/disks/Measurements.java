@@ -10,18 +10,21 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Collects the figures of several rounds. The first figure of each kind is a warm-up, and is not counted. */
-final class Measurements {
+/**
+ * Collects the figures of several rounds. The first figure of each kind is a warm-up, and is not counted. Internal: not
+ * part of the supported API.
+ */
+public final class Measurements {
     private final Map<String, Map<String, List<Double>>> figures = new LinkedHashMap<>();
 
-    void add(String what, String subject, double figure) {
+    public void add(String what, String subject, double figure) {
         figures.computeIfAbsent(what, none -> new LinkedHashMap<>())
                 .computeIfAbsent(subject, none -> new ArrayList<>())
                 .add(figure);
     }
 
     /** Returns the medians, with their ratio to the first subject of the same kind. */
-    ReportTable table() {
+    public ReportTable table() {
         ReportTable table = new ReportTable("", "", "median", "range", "ratio");
         figures.forEach((what, subjects) -> {
             double baseline = median(subjects.values().iterator().next());

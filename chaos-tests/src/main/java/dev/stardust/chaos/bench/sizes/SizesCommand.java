@@ -1,18 +1,14 @@
 package dev.stardust.chaos.bench.sizes;
 
-import dev.stardust.chaos.External;
+import dev.stardust.chaos.Need;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chunk.file.TemporaryDirectory;
-import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.chunk.file.ProcessUser;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -21,16 +17,23 @@ import picocli.CommandLine.Option;
         name = "sizes",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
-        footer = "  ./stardust bench sizes --gib 256",
-        description =
-                "Measure the time and the heap that the metadata of a very large generated disk takes. Needs 5 GiB of disk space.")
-public final class SizesCommand implements Callable<Integer> {
+        footer = "  ./stardust bench sizes --parts generated --gib 256",
+        description = "Measure whether snapshots, clones, starts and backups take longer with more data. Needs 20 GiB"
+                + " of disk space, and root for the part real.")
+public final class SizesCommand implements Callable<Integer>, Need.Declared {
     private static final int MAX_GIB = 1024;
-    private static final int TIMEOUT_S = 3_600;
 
-    /** The limits of a node on a host with 64 GiB. */
-    private static final List<String> NODE_OPTIONS =
-            List.of("-Xms64m", "-Xmx2g", "-XX:+UseSerialGC", "-XX:+ExitOnOutOfMemoryError");
+    enum Part {
+        REAL,
+        GENERATED
+    }
+
+    @Option(
+            names = "--parts",
+            paramLabel = "PART",
+            split = ",",
+            description = "Run only these parts, separated by commas: real, generated (default: both).")
+    private List<Part> parts = List.of(Part.values());
 
     @Option(
             names = "--gib",
@@ -40,52 +43,28 @@ public final class SizesCommand implements Callable<Integer> {
     private int gib = MAX_GIB;
 
     @Override
+    public Stream<Need> needs() {
+        return parts.contains(Part.REAL) ? Stream.of(Need.CONTAINERS, Need.BORG, Need.RESTIC) : Stream.empty();
+    }
+
+    @Override
     public Integer call() throws IOException {
         if (gib < 10 || gib > MAX_GIB) {
             throw new ToolException(ToolException.USAGE, "--gib must be from 10 to " + MAX_GIB);
         }
+        if (parts.contains(Part.REAL) && !ProcessUser.isRoot()) {
+            throw new ToolException(
+                    ToolException.REFUSED, "the part real runs containers: use sudo, or --parts generated");
+        }
         Report report = new Report("bench-sizes", "Large disks", "./stardust bench sizes --gib " + gib, System.out)
-                .add(MachineDescription.text())
-                .add(
-                        "The disk is generated: its extents of %d KiB repeat %d random chunks. Each change writes %d MiB, in as many places."
-                                .formatted(
-                                        GeneratedDisk.CHUNK_BYTES >> 10,
-                                        GeneratedDisk.CHUNKS,
-                                        GeneratedDisk.CHANGED_MIB));
-        List<String[]> small = measure(gib / 10);
-        List<String[]> large = measure(gib);
-        ReportTable table = new ReportTable(
-                "step",
-                gib / 10 + " GiB, s",
-                gib + " GiB, s",
-                gib / 10 + " GiB, peak heap in MiB",
-                gib + " GiB, peak heap in MiB");
-        for (int i = 0; i < small.size(); i++) {
-            table.row(small.get(i)[0], small.get(i)[1], large.get(i)[1], small.get(i)[2], large.get(i)[2]);
+                .add(MachineDescription.text());
+        for (Part part : parts) {
+            switch (part) {
+                case REAL -> RealPart.measure(report);
+                case GENERATED -> GeneratedPart.measure(gib, report);
+            }
         }
-        report.add(table).write(Report.home());
+        report.write(Report.home());
         return 0;
-    }
-
-    private static List<String[]> measure(int dataGib) throws IOException {
-        // The temporary directory may be in memory.
-        try (TemporaryDirectory work =
-                TemporaryDirectory.in(Files.createDirectories(Report.home().resolve("target")), "sizes-")) {
-            List<String> command = new ArrayList<>(List.of(
-                    Path.of(System.getProperty("java.home"), "bin", "java").toString()));
-            command.addAll(NODE_OPTIONS);
-            command.addAll(JvmOptions.ofNative());
-            command.addAll(List.of(
-                    "-cp",
-                    System.getProperty("java.class.path"),
-                    GeneratedDisk.class.getName(),
-                    work.path().toString(),
-                    Integer.toString(dataGib)));
-            return External.run(TIMEOUT_S, command)
-                    .lines()
-                    .map(line -> line.split("\t"))
-                    .filter(fields -> fields.length == 3)
-                    .toList();
-        }
     }
 }

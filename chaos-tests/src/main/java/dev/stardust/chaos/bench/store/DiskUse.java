@@ -8,8 +8,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Measures the disk space that a directory uses. */
-final class DiskUse {
+/** Measures the disk space that a directory uses. Internal: not part of the supported API. */
+public final class DiskUse {
     private static final int TIMEOUT_S = 900;
 
     private DiskUse() {}
@@ -20,7 +20,7 @@ final class DiskUse {
     }
 
     /** Returns the space of each entry of a directory that is in use, and its whole space under the key {@code total}. */
-    static Map<String, Long> byEntry(Path folder, String total) {
+    public static Map<String, Long> byEntry(Path folder, String total) {
         List<String> du = List.of("du", "--all", "--max-depth=1", "-B1", folder.toString());
         // du fails if a file disappears while it runs.
         String lines = RetryPolicy.IMMEDIATE.call(e -> true, () -> External.run(TIMEOUT_S, du));

@@ -410,7 +410,7 @@ final class ClusterAdminCommands {
         @Option(
                 names = "--as",
                 paramLabel = "NAME",
-                description = "With --volume, give the restored volume this name (default: its own).")
+                description = "Restore the volume or the deployment under this name (default: its own).")
         private String newName;
 
         @Option(

@@ -1,0 +1,112 @@
+package dev.stardust.chaos.soak;
+
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.chaos.bench.disks.DatabaseCluster;
+import dev.stardust.chaos.bench.store.DiskUse;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.ProcessTable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** What the nodes of a cluster use, and must release again. */
+enum NodeResource {
+    HEAP("heap after collection, MiB", 15, 12),
+    THREADS("threads", 10, 15),
+    DESCRIPTORS("file descriptors", 10, 15),
+    MOUNTS("mounts", 0, 0),
+    STATE("cluster state, KiB", 10, 8),
+    DISK("disk use without logs, MiB", 10, 48);
+
+    private static final int TIMEOUT_S = 120;
+    private static final Pattern HEAP_TOTAL = Pattern.compile("(?m)^Total +[0-9]+ +([0-9]+)$");
+
+    /** Logs have their own limits of size or age, which a short run does not reach. */
+    private static final Set<String> LOGS = Set.of("audit", "events.log", "node.log", "raft");
+
+    private final String title;
+    private final int tolerancePercent;
+    private final int tolerance;
+
+    NodeResource(String title, int tolerancePercent, int tolerance) {
+        this.title = title;
+        this.tolerancePercent = tolerancePercent;
+        this.tolerance = tolerance;
+    }
+
+    String title() {
+        return title;
+    }
+
+    /** Returns the highest use that counts as unchanged from an earlier one. */
+    long allowedAfter(long earlier) {
+        return earlier + earlier * tolerancePercent / 100 + tolerance;
+    }
+
+    /** Collects garbage, and returns the use of all nodes together. */
+    static Map<NodeResource, Long> measureAll(DatabaseCluster cluster) throws IOException {
+        cluster.run("prune");
+        Map<NodeResource, Long> use = new EnumMap<>(NodeResource.class);
+        for (Member node : cluster.nodes().members()) {
+            for (NodeResource resource : values()) {
+                use.merge(resource, resource.measure(cluster, node), Long::sum);
+            }
+        }
+        return use;
+    }
+
+    private long measure(DatabaseCluster cluster, Member node) throws IOException {
+        List<ProcessTable.Found> processes = LocalCluster.nodeProcesses(node);
+        ToolException.require(!processes.isEmpty(), node.name() + " has exited");
+        int pid = processes.get(0).pid();
+        Path proc = Path.of("/proc/" + pid);
+        return switch (this) {
+            case HEAP -> liveHeapBytes(pid) >> 20;
+            case THREADS -> entries(proc.resolve("task"));
+            case DESCRIPTORS -> entries(proc.resolve("fd"));
+            case MOUNTS ->
+                Files.readAllLines(proc.resolve("mountinfo")).stream()
+                        .filter(mount -> mount.contains(node.data() + "/"))
+                        .count();
+            case STATE -> stateBytes(cluster, node) >> 10;
+            case DISK -> diskBytes(node) >> 20;
+        };
+    }
+
+    /** A class histogram starts with a full collection. */
+    private static long liveHeapBytes(int pid) {
+        String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
+        Matcher total =
+                HEAP_TOTAL.matcher(External.run(TIMEOUT_S, List.of(jcmd, Integer.toString(pid), "GC.class_histogram")));
+        ToolException.require(total.find(), "jcmd shows no heap of process " + pid);
+        return Long.parseLong(total.group(1));
+    }
+
+    private static long entries(Path directory) throws IOException {
+        try (Stream<Path> entries = Files.list(directory)) {
+            return entries.count();
+        }
+    }
+
+    private static long stateBytes(DatabaseCluster cluster, Member node) throws IOException {
+        Path file = cluster.nodes().folder().resolve("state.backup");
+        new InProcessCli(cluster.nodes(), node).run("cluster", "backup", file.toString());
+        return Files.size(file);
+    }
+
+    private static long diskBytes(Member node) {
+        Map<String, Long> bytes = DiskUse.byEntry(node.data(), "");
+        return bytes.get("")
+                - LOGS.stream().mapToLong(log -> bytes.getOrDefault(log, 0L)).sum();
+    }
+}
