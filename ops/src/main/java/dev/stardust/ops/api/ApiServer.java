@@ -14,10 +14,14 @@ import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
 import io.javalin.Javalin;
+import io.javalin.http.ContentTooLargeResponse;
 import io.javalin.http.Context;
 import io.javalin.http.HandlerType;
 import io.javalin.http.HttpStatus;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URLDecoder;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.HashMap;
@@ -291,14 +295,35 @@ public final class ApiServer implements AutoCloseable {
     }
 
     private static <Q> Q body(Context ctx, Class<Q> type, UnknownInput unknown) {
+        byte[] bytes = bodyBytes(ctx);
         if (type == byte[].class) {
-            return type.cast(ctx.bodyAsBytes());
+            return type.cast(bytes);
         }
         boolean plain = PlainBytes.TYPE.equals(ctx.contentType()) && PlainBytes.fieldOf(type) != null;
         String rest = ctx.header(PlainBytes.HEADER);
         return plain
-                ? Requests.read(new PlainBytes(ctx.bodyAsBytes(), rest == null ? "{}" : rest), type, unknown)
-                : Requests.read(ctx.body(), type, unknown);
+                ? Requests.read(new PlainBytes(bytes, rest == null ? "{}" : rest), type, unknown)
+                : Requests.read(
+                        new String(
+                                bytes, Charset.forName(Objects.requireNonNullElse(ctx.characterEncoding(), "UTF-8"))),
+                        type,
+                        unknown);
+    }
+
+    /** Javalin limits only a body whose length is announced. */
+    private static byte[] bodyBytes(Context ctx) {
+        if (ctx.contentLength() >= 0) {
+            return ctx.bodyAsBytes();
+        }
+        try {
+            byte[] bytes = ctx.bodyInputStream().readNBytes(Math.toIntExact(MAX_BODY_BYTES + 1L));
+            if (bytes.length > MAX_BODY_BYTES) {
+                throw new ContentTooLargeResponse();
+            }
+            return bytes;
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read the request body: " + e.getMessage(), e);
+        }
     }
 
     private static boolean acceptsBinary(Context ctx) {

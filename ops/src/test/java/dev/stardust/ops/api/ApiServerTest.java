@@ -14,8 +14,11 @@ import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -71,6 +74,27 @@ class ApiServerTest {
                 "web 1",
                 new ApiClient(address, TOKEN).ask(Vms.STOP, null, "web 1").name());
         assertEquals(List.of("web 1"), stopped);
+    }
+
+    @Test
+    void aBodyWithoutALengthIsLimitedToo() throws IOException {
+        assertTrue(deployInChunks(4 << 20).contains("this is no deployment"));
+        assertTrue(deployInChunks((4 << 20) + 1).contains("exceeds 4 MiB"));
+    }
+
+    private String deployInChunks(int bytes) throws IOException {
+        HttpURLConnection http = (HttpURLConnection)
+                URI.create("http://" + address + "/v1/deployments").toURL().openConnection();
+        http.setRequestProperty("Authorization", "Bearer " + TOKEN);
+        http.setChunkedStreamingMode(1 << 16);
+        http.setDoOutput(true);
+        try (OutputStream out = http.getOutputStream()) {
+            out.write("x".repeat(bytes).getBytes(StandardCharsets.UTF_8));
+        }
+        assertTrue(http.getResponseCode() >= HttpURLConnection.HTTP_BAD_REQUEST);
+        try (InputStream in = http.getErrorStream()) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
     }
 
     @Test
