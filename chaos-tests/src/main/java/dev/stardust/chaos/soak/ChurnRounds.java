@@ -102,7 +102,7 @@ final class ChurnRounds {
     }
 
     private void remove(String name) {
-        cluster.run("deployment rm " + name);
+        cluster.run("deployment rm --force " + name);
         cluster.run("snapshot rm " + name + "-saved");
         cluster.run("volume rm " + name + "-copy " + name + "@first " + name);
     }
