@@ -14,7 +14,7 @@ sealed interface LeafHandle {
 
     byte[] piece() throws IOException;
 
-    /** @throws UncheckedIOException if the leaf cannot be read */
+    /** Returns the leaf, or throws an {@link UncheckedIOException} if it cannot be read. */
     Leaf load();
 
     record Held(Leaf leaf) implements LeafHandle {

@@ -22,10 +22,10 @@ public interface HostFacts {
      */
     OptionalLong startOf(long pid);
 
-    /** Returns a share of the host's memory in MiB, or 0 if the memory is unknown. */
-    default long memoryShareMib(int divisor) {
+    /** Returns a share of this host's memory in MiB, or 0 if the memory is unknown. */
+    static long memoryShareMib(int divisor) {
         try {
-            return memoryMib() / divisor;
+            return HERE.memoryMib() / divisor;
         } catch (IOException e) {
             return 0;
         }

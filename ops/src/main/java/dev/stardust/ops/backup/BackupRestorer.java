@@ -78,7 +78,7 @@ public final class BackupRestorer {
 
     /** Creates the restorer of one backup. */
     public interface Factory {
-        /** @param only null, or the selection to which {@code backup} has been reduced */
+        /** Creates the restorer. {@code only} is null, or the selection to which {@code backup} has been reduced. */
         BackupRestorer create(BucketEntry source, BackupState backup, Buckets.RestoreSelection only);
     }
 

@@ -26,7 +26,7 @@ public final class NodeProcess {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(List.of(
                 "-Xms64m",
-                "-Xmx" + Math.max(MIN_HEAP_LIMIT_MIB, HostFacts.HERE.memoryShareMib(HOST_MIB_PER_HEAP_MIB)) + "m",
+                "-Xmx" + Math.max(MIN_HEAP_LIMIT_MIB, HostFacts.memoryShareMib(HOST_MIB_PER_HEAP_MIB)) + "m",
                 "-XX:+UseSerialGC",
                 // Raise the C2 thresholds. With the defaults, compilation takes a third of a node's CPU time until it
                 // has joined, and busy hosts start slowly.

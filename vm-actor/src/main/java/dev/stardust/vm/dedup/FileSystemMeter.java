@@ -43,7 +43,7 @@ public final class FileSystemMeter {
 
     public record Report(List<Use> fileSystems) implements ClusterMessage {}
 
-    /** @param name the name of the volume, or of the root disk's VM */
+    /** How full a file system is. {@code name} is that of the volume, or of the root disk's VM. */
     public record Use(String kind, String name, long sizeBytes, long usedBytes, int usedPercent) {}
 
     /** Changes with every write to a disk. */

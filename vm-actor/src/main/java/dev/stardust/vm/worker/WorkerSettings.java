@@ -98,7 +98,7 @@ public record WorkerSettings(
 
     /** Returns the {@code -Xmx} option for a worker. */
     static String heap(WorkerUse use) {
-        return "-Xmx" + (heapMib(use) + HostFacts.HERE.memoryShareMib(HOST_MIB_PER_BITMAP_MIB)) + "m";
+        return "-Xmx" + (heapMib(use) + HostFacts.memoryShareMib(HOST_MIB_PER_BITMAP_MIB)) + "m";
     }
 
     /** Returns the option that limits a worker's direct buffers. By default they could not exceed its small heap. */
