@@ -76,10 +76,10 @@ class VolumeMountTest {
 
     @Test
     void sizesHaveLimits() {
-        for (String right : List.of("16MiB", "10GiB", "256GiB")) {
+        for (String right : List.of("16MiB", "10GiB", "257GiB", "8TiB")) {
             assertEquals("", VolumeMount.wrongSize(right));
         }
-        for (String wrong : List.of("15MiB", "257GiB", "1TiB", "10", "", "-1GiB", "999999999GiB")) {
+        for (String wrong : List.of("15MiB", "8193GiB", "9TiB", "10", "", "-1GiB", "999999999GiB")) {
             assertFalse(VolumeMount.wrongSize(wrong).isEmpty(), wrong);
         }
     }
