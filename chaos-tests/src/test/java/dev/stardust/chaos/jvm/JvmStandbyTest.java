@@ -49,13 +49,17 @@ class JvmStandbyTest extends OnThreeHosts {
         await("the copies are on " + List.of(hosts), () -> copies().equals(List.of(hosts)));
     }
 
+    private void writeBulk(boolean keepsRunning) throws Exception {
+        shell("db", "dd if=/dev/urandom of=/data/bulk bs=1M count=" + DATA_MIB + "; sync");
+        if (!keepsRunning) {
+            user.out("stop db");
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void aMoveFillsItsCopyWithinItsLimitAndReportsThat(boolean live) throws Exception {
-        shell("db", "dd if=/dev/urandom of=/data/bulk bs=1M count=" + DATA_MIB + "; sync");
-        if (!live) {
-            user.out("stop db");
-        }
+        writeBulk(live);
         Future<Cli.Answer> slow = inBackground(() -> user.type("migrate db --to node-1 --bandwidth 1"));
         await("the move shows its progress", () -> {
             int percent =
@@ -70,6 +74,11 @@ class JvmStandbyTest extends OnThreeHosts {
         assertNotEquals(0, slow.get().code());
         awaitCopiesOn("node-2", "node-3", "node-4");
 
+        // The target may have kept what the cancelled move sent.
+        if (!live) {
+            user.out("start db");
+        }
+        writeBulk(live);
         String report = user.out("migrate db --to node-1");
         Matcher sent = Pattern.compile("([0-9]+)[.0-9]* MiB").matcher(report);
         assertTrue(sent.find() && Integer.parseInt(sent.group(1)) >= DATA_MIB / 2, report);
