@@ -1,14 +1,16 @@
 /* The worker's requests. Nothing here may wait for a disk, because fencing depends on noticing a disconnect at once. */
 #include "shim.h"
 
+#include <linux/capability.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-enum { PAUSE = 'p', RESUME = 'r', FREEZE = 'f', THAW = 't', POWER_BUTTON = 'b', STATISTICS = 's' };
+enum { PAUSE = 'p', RESUME = 'r', FREEZE = 'f', THAW = 't', POWER_BUTTON = 'b', STATISTICS = 's', GROW = 'g' };
 
 /* Closing this descriptor thaws the file systems. */
 static int frozen = -1;
@@ -65,6 +67,35 @@ static void freeze(const struct container *container, int worker) {
     close(ends[0]);
 }
 
+/* A child does the work and responds. */
+static void grow(const struct container *container, int worker) {
+    static pid_t child;
+    struct {
+        uint64_t disk, size_bytes;
+    } request;
+    if (child > 0) {
+        waitpid(child, NULL, WNOHANG);
+    }
+    if (!read_all(worker, &request, sizeof request) || request.disk >= (uint64_t)container->disk_count ||
+        container->disks[request.disk].read_only) {
+        errno = EINVAL;
+        respond(worker, -1);
+        return;
+    }
+    child = fork();
+    if (child == 0) {
+        int result = mounts_grow(&container->disks[request.disk], request.size_bytes);
+        if (result < 0 && errno == EPERM && prctl(PR_CAPBSET_READ, CAP_SYS_RESOURCE) != 1) {
+            dprintf(worker, "error the node lacks CAP_SYS_RESOURCE, which growing a mounted file system needs\n");
+        } else {
+            respond(worker, result);
+        }
+        _exit(0);
+    } else if (child < 0) {
+        respond(worker, -1);
+    }
+}
+
 /* Uses only the freezer of cgroup v2, whose processes can still be killed. */
 static bool set_paused(const struct container *container, bool paused) {
     for (int i = 0; i < container->cgroup_count; i++) {
@@ -108,6 +139,8 @@ void control_serve(const struct container *container, int worker, int nspawn_pid
             thaw();
         } else if (request == POWER_BUTTON) {
             respond(worker, syscall(SYS_pidfd_send_signal, init_pidfd, SIGPWR, NULL, 0));
+        } else if (request == GROW) {
+            grow(container, worker);
         } else if (request == STATISTICS) {
             report_statistics(container, worker);
         } else {

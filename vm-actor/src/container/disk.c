@@ -78,7 +78,7 @@ static void handle(struct fuse_in_header *request) {
         break;
     }
     case FUSE_GETATTR: {
-        struct fuse_attr_out file = {.attr_valid = INT32_MAX, .attr = {.ino = 1, .size = size, .mode = S_IFREG | 0600, .nlink = 1}};
+        struct fuse_attr_out file = {.attr_valid = INT32_MAX, .attr = {.ino = 1, .size = traffic->size_bytes, .mode = S_IFREG | 0600, .nlink = 1}};
         respond(request, 0, &file, sizeof file);
         break;
     }
@@ -148,6 +148,7 @@ int disk_open(const char *sockets, struct disk *disk) {
     int mounted = mount_file();
     traffic = disk->traffic = mmap(NULL, sizeof *traffic, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     must(traffic == MAP_FAILED ? -1 : 0, "allocate memory");
+    traffic->size_bytes = size;
     disk->server = must(fork(), "start a disk server");
     if (disk->server == 0) {
         serve();

@@ -4,11 +4,13 @@
 #include "../agent/handles.h"
 
 #include <linux/capability.h>
+#include <linux/loop.h>
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/wait.h>
 
 #define RESIZE_EXT4 _IOW('f', 16, uint64_t)
@@ -92,7 +94,6 @@ static void mount_disk(const struct container *container, struct disk *disk, con
     }
     disk->traffic->skips_flushes = disk->is_volatile;
     attach(mount_device("ext4", disk->loop, disk->read_only, disk->serial), path, disk->read_only, disk->serial);
-    close(disk->loop);
     disk->root = must(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), "open %s", disk->serial);
     if (grows) {
         must(ioctl(disk->root, RESIZE_EXT4, &blocks), "grow the file system of %s", disk->serial);
@@ -136,7 +137,8 @@ static int clone_tree(const char *path) {
 void mounts_prepare(struct container *container) {
     mapping = users_mapping(container->first_user);
     for (struct disk *disk = container->disks; disk < container->disks + container->disk_count; disk++) {
-        disk->loop = loop_attach(disk_open(container->sockets, disk), disk->offset, disk->read_only, SECTOR_BYTES);
+        disk->file = disk_open(container->sockets, disk);
+        disk->loop = loop_attach(must(dup(disk->file), "open %s", disk->serial), disk->offset, disk->read_only, SECTOR_BYTES);
     }
     for (int i = 0; i < container->layer_count; i++) {
         layers[i] = loop_of_layer(container->layers[i]);
@@ -164,9 +166,25 @@ void mounts_create(struct container *container) {
     must(chdir("/"), "leave /run");
 }
 
+int mounts_grow(const struct disk *disk, uint64_t size_bytes) {
+    struct statfs file_system;
+    if (size_bytes > disk->traffic->size_bytes) {
+        disk->traffic->size_bytes = size_bytes;
+    }
+    /* The loop device uses the file's cached size, which statx refreshes. */
+    if (statx(disk->file, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_SIZE, &(struct statx){0}) < 0 ||
+        ioctl(disk->loop, LOOP_SET_CAPACITY, 0) < 0 || fstatfs(disk->root, &file_system) < 0) {
+        return -1;
+    }
+    uint64_t blocks = (disk->traffic->size_bytes - disk->offset) / (uint64_t)file_system.f_bsize;
+    return ioctl(disk->root, RESIZE_EXT4, &blocks) < 0 ? -1 : syncfs(disk->root);
+}
+
 void mounts_release(struct container *container) {
     for (int i = 0; i < container->disk_count; i++) {
         close(container->disks[i].root);
+        close(container->disks[i].loop);
+        close(container->disks[i].file);
     }
     umount2("/run", MNT_DETACH);
     for (int i = 0; i < container->disk_count; i++) {

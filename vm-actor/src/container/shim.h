@@ -32,7 +32,7 @@ enum { LAYER_LOCK_AT = 1 << 20 };
 #define MOUNTS "/run/mounts"
 
 struct traffic {
-    _Atomic uint64_t read_bytes, written_bytes;
+    _Atomic uint64_t size_bytes, read_bytes, written_bytes;
     _Atomic bool skips_flushes;
 };
 
@@ -43,6 +43,7 @@ struct disk {
     bool is_volatile; /* it is deleted after this run, so flushes are skipped */
     pid_t server;
     struct traffic *traffic; /* shared with the server */
+    int file; /* of the loop device */
     int loop;
     int root; /* the mounted file system */
 };
@@ -109,6 +110,8 @@ int loop_of_layer(const char *path);
 void mounts_prepare(struct container *container);
 /* Mounts the image, the volumes and the host directories at IMAGE and below MOUNTS. */
 void mounts_create(struct container *container);
+/* Follows a mounted disk that has grown. Returns -1 and sets errno on failure. It waits for the disk. */
+int mounts_grow(const struct disk *disk, uint64_t size_bytes);
 /* Returns when all writes have reached the worker. */
 void mounts_release(struct container *container);
 /* Returns a mount of a layer that is attached nowhere. */

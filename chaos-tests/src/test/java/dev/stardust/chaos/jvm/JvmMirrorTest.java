@@ -1,4 +1,5 @@
 package dev.stardust.chaos.jvm;
+import dev.stardust.chunk.volume.ExtentMap;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -95,6 +96,7 @@ class JvmMirrorTest extends OnThreeHosts {
                 "stop db;migrate db --to node-2;start db",
                 "stop db;volume snapshot rows;start db",
                 "stop db;volume resize rows 32MiB;start db",
+ 
                 "stop db;run --rm --net none -m 128MiB -v rows:/data app true;start db",
                 "stop db;run --rm --net none -m 128MiB -v rows:/data:ro app true;start db",
                 "rm --force db;volume move rows --to node-3;" + RUN + "db" + MOUNT);
@@ -122,6 +124,39 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out(RUN + "db" + MOUNT);
         assertEquals("first", rows());
         assertEquals("degraded", state());
+    }
+
+    @Test
+    void aVolumeGrowsOnTheCopiesThatItHasAndKeepsItsSizeInAFailover() throws Exception {
+        runOn("node-2", "");
+        List<MirrorEntry.Copy> copies = mirror().copies();
+
+        user.out("volume snapshot rows");
+        // The fake guest has no file system that could follow.
+        user.type("volume resize rows 1TiB").refused(6, "volume rows has grown, but its file system has not");
+        assertEquals(1L << 40, user.get("/volumes/rows").path("sizeBytes").asLong());
+        shell("db", "echo second >>/data/rows; sync");
+        awaitState("healthy");
+        assertEquals(copies, mirror().copies());
+        for (String host : List.of("node-1", "node-2", "node-3")) {
+            assertEquals(1L << 40, sizeOn(host), host);
+            }
+        user.out("cluster check");
+
+        user.out("rm --force db");
+        user.out("volume resize rows 2TiB");
+        cluster.loseHost("node-2");
+        await(
+                "a standby has the unused volume",
+                () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
+        user.out(RUN + "db" + MOUNT);
+        shell("db", "echo third >>/data/rows; sync");
+        assertEquals("first second third", rows());
+        assertEquals(List.of(2L << 40, 2L << 40), List.of(sizeOn("node-1"), sizeOn("node-3")));
+    }
+
+    private long sizeOn(String host) throws IOException {
+        return ExtentMap.open(copyOn(host).resolve("extents")).sizeBytes();
     }
 
     @Test

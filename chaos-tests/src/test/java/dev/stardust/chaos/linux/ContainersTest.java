@@ -1,4 +1,7 @@
 package dev.stardust.chaos.linux;
+import java.util.concurrent.FutureTask;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.math.BigInteger;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -154,6 +157,8 @@ class ContainersTest {
         assertEquals(1, user.metric("file_system_used_ratio{kind=\"volume\",name=\"small\"}"));
         assertTrue(user.metric("file_system_size_bytes{kind=\"root-disk\",name=\"db\"}") > 1 << 30);
 
+        growFullVolume();
+
         user.shell("db", "busybox rm /f /data/f; busybox sync -f / /data");
         user.out("stop -t 0 db");
         for (Path delta : deltas) {
@@ -162,6 +167,47 @@ class ContainersTest {
         assertEquals(2, user.type("volume create larger --size 8193GiB").code());
         removeContainers();
         user.out("volume rm small huge");
+    }
+
+    private void growFullVolume() throws Exception {
+        String capabilities = Files.readString(Path.of("/proc/self/status")).replaceAll("(?s).*CapBnd:\\s+(\\w+).*", "$1");
+        int sysResource = 24;
+        if (new BigInteger(capabilities, 16).testBit(sysResource)) {
+            user.out("volume resize small 300MiB");
+        } else {
+            assertRefused("lacks CAP_SYS_RESOURCE", user.type("volume resize small 300MiB"));
+            String device = "$(busybox awk '$5 == \"/data\" { print $3 }' /proc/self/mountinfo)";
+            Path sectors = Path.of("/sys/dev/block", user.shell("db", "echo " + device).strip(), "size");
+            assertEquals(300 << 11, Long.parseLong(Files.readString(sectors).strip()));
+            user.out("restart -t 0 db");
+        }
+        user.shell("db", "busybox yes | busybox head -c 40000000 >/data/more && busybox rm /data/more");
+    }
+
+    @Test
+    void aLongSnapshotShowsItsProgressAndCanBeCancelled() throws Exception {
+        user.out(RUN + "-d --name db --net none -v slow:/data box sleep 999");
+        String sum = user.shell(
+                "db", "busybox head -c 60000000 /dev/urandom | busybox base64 >/data/f; busybox md5sum /data/f");
+        FutureTask<Cli.Answer> snapshot = new FutureTask<>(() -> user.type("snapshot create db --type disk --level 19"));
+        new Thread(snapshot).start();
+        user.await("/vms/db", "", "storing a snapshot, ");
+        LocalCluster.await("the job has progress", Operator.LIMIT_MS, () -> user.get("/jobs?running=true")
+                        .at("/0/done")
+                        .asLong()
+                > 0);
+        JsonNode job = user.get("/jobs?running=true").get(0);
+        assertTrue(job.path("total").asLong() > 75 << 20, job.toString());
+
+        user.out("job cancel " + job.path("job").asText());
+
+        assertRefused("the job was cancelled", snapshot.get());
+        assertRefused("it has finished", user.type("job cancel " + job.path("job").asText()));
+        assertEquals("", user.out("snapshot ls -q"));
+        user.out("volume clone slow after");
+        assertEquals(sum, user.out(RUN + "--rm --net none -v after:/data box busybox md5sum /data/f"));
+        removeContainers();
+        user.out("volume rm slow after");
     }
 
     @Test

@@ -73,6 +73,45 @@ class PortableHotplugTest {
         HotplugWalk walk = new HotplugWalk(this::out, 1);
         walk.take(HotplugWalk.Step.GROW, HotplugWalk.Step.DISK, HotplugWalk.Step.NETWORK);
         walk.round();
+
+        out("device add walker --volume tight:/tight:size=16MiB");
+        shell("echo kept >/tight/file");
+        growVolume(200);
+    }
+
+    private void growVolume(int mib) throws Exception {
+        out("volume resize tight " + mib + "MiB");
+        assertVolumeHas(mib);
+    }
+
+    private void assertVolumeHas(int mib) throws Exception {
+        long usableMib = Long.parseLong(shell("echo $(($(stat -f -c '%b * %S' /tight) >> 20))"));
+        assertTrue(usableMib > mib * 0.85 && usableMib <= mib, usableMib + " of " + mib + " MiB");
+        assertEquals("kept", shell("sync; echo 3 >/proc/sys/vm/drop_caches; cat /tight/file"));
+    }
+
+    @Test
+    @Tag("soak")
+    void aVolumeGrowsInEveryStateOfItsVm() throws Exception {
+        start("-v tight:/tight:size=64MiB ");
+        shell("echo kept >/tight/file");
+        out("snapshot create walker --name small");
+        growVolume(200);
+        out("snapshot create walker --name large");
+        out("sleep walker");
+        growVolume(400);
+        out("pause walker");
+        assertFails("volume resize tight 1GiB", "paused");
+        out("unpause walker");
+        out("migrate walker");
+        growVolume(600);
+        out("stop walker");
+        out("volume resize tight 800MiB");
+        out("start walker");
+        assertVolumeHas(800);
+        out("snapshot restore walker large");
+        assertEquals("running", shell("cat /m/mark"));
+        growVolume(1000);
     }
 
     @Test

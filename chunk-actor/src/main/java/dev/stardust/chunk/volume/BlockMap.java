@@ -14,22 +14,24 @@ import org.agrona.collections.Long2LongHashMap;
  */
 final class BlockMap {
     private NativeFile file;
-    private final DirtyBlocks present;
-    private final DirtyBlocks changedPages;
+    private DeltaFormat.Header layout;
+    private DirtyBlocks present;
+    private DirtyBlocks changedPages;
     /** The sequence number of each page that is in use. */
     private final Long2LongHashMap sequences = new Long2LongHashMap(0);
 
     private final NativeBuffer page = new NativeBuffer(DeltaFormat.PAGE_BYTES);
 
-    private BlockMap(NativeFile file, long sizeBytes) {
+    private BlockMap(NativeFile file, DeltaFormat.Header layout, long sizeBytes) {
+this.layout = layout;
         this.file = file;
         present = new DirtyBlocks(DeltaFormat.blocks(sizeBytes));
         changedPages = new DirtyBlocks(DeltaFormat.mapPages(sizeBytes));
     }
 
     /** Writes the first page of an empty map into a new file. The other pages are holes until they are used. */
-    static void create(NativeFile file, long sizeBytes) throws IOException {
-        new BlockMap(file, sizeBytes).allocate(0);
+    static void create(NativeFile file, DeltaFormat.Header layout) throws IOException {
+ new BlockMap(file, layout, layout.sizeBytes()).allocate(0);
     }
 
     /**
@@ -39,8 +41,8 @@ final class BlockMap {
     private void allocate(int p) throws IOException {
         if (sequences.get(p) == 0) {
             DeltaFormat.putMapPage(page.buffer(), p, 1, null);
-            file.write(DeltaFormat.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
-            file.write(DeltaFormat.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
+            file.write(layout.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
+            file.write(layout.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
             sequences.put(p, 1);
         }
     }
@@ -50,8 +52,8 @@ final class BlockMap {
      *
      * @param mend whether to repair a damaged or outdated copy from the other one
      */
-    static BlockMap open(NativeFile file, long sizeBytes, boolean mend) throws IOException {
-        BlockMap map = new BlockMap(file, sizeBytes);
+    static BlockMap open(NativeFile file, DeltaFormat.Header layout, long sizeBytes, boolean mend) throws IOException {
+ BlockMap map = new BlockMap(file, layout, sizeBytes);
         NativeBuffer second = new NativeBuffer(DeltaFormat.PAGE_BYTES);
         boolean mended = false;
         for (int p = 0; p < map.changedPages.size(); p = map.nextUsedPage(p)) {
@@ -67,7 +69,7 @@ final class BlockMap {
                 map.sequences.put(p, Math.max(a, b));
             }
             if (mend && a != b) {
-                file.write(DeltaFormat.mapPosition(p, a >= b ? 1 : 0), newer.address(), DeltaFormat.PAGE_BYTES);
+                file.write(layout.mapPosition(p, a >= b ? 1 : 0), newer.address(), DeltaFormat.PAGE_BYTES);
                 mended = true;
             }
         }
@@ -79,11 +81,36 @@ final class BlockMap {
 
     /** Skips the pages that are holes, so that the time to open a disk does not depend on its size. */
     private int nextUsedPage(int after) throws IOException {
-        if (after + 1 == changedPages.size()) {
-            return after + 1;
+        int next = after + 1;
+        if (next == changedPages.size()) {
+            return next;
         }
-        long position = file.nextData(DeltaFormat.mapPosition(after + 1, 0));
-        return (int) Math.min(changedPages.size(), Math.max(after + 1, (position / DeltaFormat.PAGE_BYTES - 1) / 2));
+        long position = layout.mapPosition(next, 0);
+        long skipped = Math.max(0, file.nextData(position) - position) / (2 * DeltaFormat.PAGE_BYTES);
+        long limit = next < layout.frontPages() ? layout.frontPages() : Long.MAX_VALUE;
+        return (int) Math.min(next + skipped, Math.min(limit, changedPages.size()));
+    }
+
+    /** Writes the pages that follow the data to their place in a larger layout. The map must be committed. */
+    void writeTail(DeltaFormat.Header larger) throws IOException {
+        for (int p = layout.frontPages(); p < changedPages.size(); p++) {
+            if (sequences.get(p) != 0) {
+                DeltaFormat.putMapPage(page.buffer(), p, sequences.get(p), present.page(p));
+                file.write(larger.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
+                file.write(larger.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
+            }
+        }
+    }
+
+    /** Continues with the layout of {@link #writeTail}. */
+    void useLayout(DeltaFormat.Header larger) {
+        layout = larger;
+    }
+
+    /** Makes room for more blocks, which the layout must have. */
+    synchronized void grow(long sizeBytes) {
+        present = present.resized(DeltaFormat.blocks(sizeBytes));
+        changedPages = changedPages.resized(DeltaFormat.mapPages(sizeBytes));
     }
 
     private static boolean isHole(NativeBuffer page) {
@@ -91,7 +118,7 @@ final class BlockMap {
     }
 
     private long read(int p, int copy, NativeBuffer into) throws IOException {
-        file.read(DeltaFormat.mapPosition(p, copy), into.address(), DeltaFormat.PAGE_BYTES);
+        file.read(layout.mapPosition(p, copy), into.address(), DeltaFormat.PAGE_BYTES);
         return DeltaFormat.mapSequence(into.buffer(), p);
     }
 
@@ -155,7 +182,7 @@ final class BlockMap {
             int i = (int) p;
             sequences.put(i, sequences.get(i) + step);
             DeltaFormat.putMapPage(page.buffer(), i, sequences.get(i), present.page(i));
-            file.write(DeltaFormat.mapPosition(i, copy), page.address(), DeltaFormat.PAGE_BYTES);
+            file.write(layout.mapPosition(i, copy), page.address(), DeltaFormat.PAGE_BYTES);
         }
     }
 }

@@ -35,7 +35,8 @@ public final class DeltaEncryption implements AutoCloseable {
     private final NativeFile copy;
     private final Object copyId;
     private final EncryptedData data;
-    private final long sizeBytes;
+    private final DeltaFormat.Header header;
+private final long sizeBytes;
     private final long start;
     private final NativeBuffer buffer = new NativeBuffer(BUFFER_BYTES);
     private final Headroom headroom = new Headroom();
@@ -51,16 +52,17 @@ public final class DeltaEncryption implements AutoCloseable {
     DeltaEncryption(Path path, NativeFile plain) throws IOException {
         this.path = path;
         this.plain = plain;
-        DeltaFormat.Header header = DeltaFormat.header(plain);
+        
         FileKey key = FileKey.forNew(path).orElseThrow(() -> new IOException("there is no key to encrypt " + path));
-        sizeBytes = header.sizeBytes();
+        header = DeltaFormat.header(plain).withKey(key);
+sizeBytes = header.sizeBytes();
         uncopiedBytes = plain.dataBytes();
-        start = DeltaFormat.dataPosition(sizeBytes);
+        start = header.dataPosition();
         cancel(path);
         copy = NativeFile.create(copyOf(path));
         try {
             copyId = id(copyOf(path));
-            DeltaFormat.writeHeader(copy, new DeltaFormat.Header(sizeBytes, header.baseManifest(), key));
+            DeltaFormat.writeHeader(copy, header);
             data = new EncryptedData(copy, start, key.resolve(path));
         } catch (IOException e) {
             copy.close();
@@ -70,9 +72,7 @@ public final class DeltaEncryption implements AutoCloseable {
 
     /** Returns whether a delta file is not encrypted. */
     public static boolean isPlain(Path delta) throws IOException {
-        try (NativeFile file = NativeFile.openRead(delta)) {
-            return DeltaFormat.header(file).key() == null;
-        }
+        return DeltaFormat.header(delta).key() == null;
     }
 
     /** Returns about how much of a plain delta file remains to be encrypted; at least 1. */
@@ -189,11 +189,9 @@ public final class DeltaEncryption implements AutoCloseable {
 
     /** Replaces the plain file, and returns the new one, locked. The caller syncs the directory before any write. */
     NativeFile commit() throws IOException {
-        for (long at = DeltaFormat.PAGE_BYTES; at < start; at += DeltaFormat.PAGE_BYTES) {
-            plain.read(at, buffer.address(), DeltaFormat.PAGE_BYTES);
-            if (!NativeBuffer.isZero(buffer.address(), DeltaFormat.PAGE_BYTES)) {
-                copy.write(at, buffer.address(), DeltaFormat.PAGE_BYTES);
-            }
+        for (int page = 0; page < DeltaFormat.mapPages(sizeBytes); page++) {
+            copyMapPage(header.mapPosition(page, 0));
+            copyMapPage(header.mapPosition(page, 1));
         }
         copy.sync();
         if (!copy.tryLock() || !ownsCopy()) {
@@ -202,6 +200,17 @@ public final class DeltaEncryption implements AutoCloseable {
         AtomicWrite.to(path).publish(copyOf(path));
         committed = true;
         return copy;
+    }
+
+    private void copyMapPage(long position) throws IOException {
+        plain.read(position, buffer.address(), DeltaFormat.PAGE_BYTES);
+        if (!NativeBuffer.isZero(buffer.address(), DeltaFormat.PAGE_BYTES)) {
+            copy.write(position, buffer.address(), DeltaFormat.PAGE_BYTES);
+        }
+    }
+
+    DeltaFormat.Header header() {
+        return header;
     }
 
     DeltaData data() {

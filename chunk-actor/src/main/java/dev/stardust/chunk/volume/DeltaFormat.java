@@ -1,4 +1,5 @@
 package dev.stardust.chunk.volume;
+import java.nio.file.Path;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
@@ -29,6 +30,15 @@ import java.util.zip.CRC32C;
  *
  * <p>Version 2 is encrypted. Its header has a {@link FileKey} at byte 64, and its data is {@link EncryptedData}.
  * Version 3 is plain. In both, the map pages after the first are holes until they are used.
+ *
+ * <p>Version 4 has grown in place. Its data has not moved, so the map pages that do not fit before the data follow it.
+ * Its header ends within the first sector, which a crash cannot tear:
+ *
+ * <pre>
+ *     28  number of map pages before the data      96  position of the other map pages
+ *     64  the key, if it is encrypted             104  1 if it is encrypted
+ *    508  CRC32C of bytes 0..507
+ * </pre>
  */
 final class DeltaFormat {
     static final int BLOCK_BYTES = 4096;
@@ -40,7 +50,13 @@ final class DeltaFormat {
     private static final int VERSION = 1;
     private static final int ENCRYPTED_VERSION = 2;
     private static final int SPARSE_VERSION = 3;
+    private static final int GROWN_VERSION = 4;
+    private static final int FRONT_PAGES_AT = 28;
     private static final int KEY_AT = 64;
+    private static final int TAIL_AT = 96;
+    private static final int ENCRYPTED_AT = 104;
+    private static final int SECTOR_BYTES = 512;
+    private static final int SECTOR_CRC_AT = 508;
     private static final int MAP_MAGIC = 0x4D424453;
     private static final int HEADER_CRC_AT = 4092;
     private static final int MAP_CRC_AT = 28;
@@ -48,10 +64,52 @@ final class DeltaFormat {
 
     private DeltaFormat() {}
 
-    /** The fields of the file header. The key is null in a plain file. */
-    record Header(long sizeBytes, ChunkId baseManifest, FileKey key) {
+    /**
+     * The fields of the file header.
+     *
+     * @param key null in a plain file
+     * @param frontPages the number of map pages before the data
+     * @param tailPosition where the other map pages start; 0 unless the file has grown
+     */
+    record Header(long sizeBytes, ChunkId baseManifest, FileKey key, int frontPages, long tailPosition) {
+        Header(long sizeBytes, ChunkId baseManifest, FileKey key) {
+            this(sizeBytes, baseManifest, key, mapPages(sizeBytes), 0);
+        }
+
+        boolean hasGrown() {
+            return tailPosition != 0;
+        }
+
+        /** Where the disk's first byte lies in the file. */
+        long dataPosition() {
+            return PAGE_BYTES * (1 + 2L * frontPages);
+        }
+
+        /** Where copy 0 or 1 of a map page lies in the file. */
+        long mapPosition(int page, int copy) {
+            return page < frontPages
+                    ? PAGE_BYTES * (1 + 2L * page + copy)
+                    : tailPosition + PAGE_BYTES * (2L * (page - frontPages) + copy);
+        }
+
         long fileBytes() {
-            return dataPosition(sizeBytes) + (key == null ? sizeBytes : blocks(sizeBytes) * BLOCK_BYTES);
+            return hasGrown()
+                    ? mapPosition(mapPages(sizeBytes), 0)
+                    : dataPosition() + (key == null ? sizeBytes : blocks(sizeBytes) * BLOCK_BYTES);
+        }
+
+        /** The new map pages overlap none of the old ones, which count until the header is replaced. */
+        Header grown(long largerBytes, ChunkId largerBase) {
+            long dataEnd = dataPosition() + blocks(largerBytes) * BLOCK_BYTES;
+            return new Header(largerBytes, largerBase, key, frontPages, Math.max(dataEnd, fileBytes()));
+        }
+
+        Header withKey(FileKey other) {
+            return new Header(sizeBytes, baseManifest, other, frontPages, tailPosition);
+        }
+
+        Header withBase(ChunkId other) {
+            return new Header(sizeBytes, other, key, frontPages, tailPosition);
         }
     }
 
@@ -63,17 +121,14 @@ final class DeltaFormat {
         return Math.toIntExact((blocks(sizeBytes) + PAGE_BLOCKS - 1) / PAGE_BLOCKS);
     }
 
-    /** Where copy 0 or 1 of a map page lies in the file. */
-    static long mapPosition(int page, int copy) {
-        return PAGE_BYTES * (1 + 2L * page + copy);
-    }
 
-    /** Where the disk's first byte lies in the file. */
+
+    /** Where the disk's first byte lies in a file that has not grown. */
     static long dataPosition(long sizeBytes) {
         return PAGE_BYTES * (1 + 2L * mapPages(sizeBytes));
     }
 
-    /** Writes the header of a new file, and sets the file's length. */
+    /** Writes the header, and sets the file's length. */
     static void writeHeader(NativeFile file, Header header) throws IOException {
         NativeBuffer page = new NativeBuffer(PAGE_BYTES);
         ByteBuffer b = page.buffer();
@@ -88,7 +143,14 @@ final class DeltaFormat {
         if (header.key() != null) {
             header.key().put(b, KEY_AT);
         }
-        b.putInt(HEADER_CRC_AT, crc(b, HEADER_CRC_AT));
+        if (header.hasGrown()) {
+            b.putInt(8, GROWN_VERSION);
+            b.putInt(FRONT_PAGES_AT, header.frontPages());
+            b.putLong(TAIL_AT, header.tailPosition());
+            b.putInt(ENCRYPTED_AT, header.key() == null ? 0 : 1);
+            b.putInt(SECTOR_CRC_AT, crc(b, SECTOR_CRC_AT, SECTOR_BYTES));
+        }
+        b.putInt(HEADER_CRC_AT, crc(b, HEADER_CRC_AT)); // Older versions check it before the version.
         try {
             file.write(0, page.address(), PAGE_BYTES);
         } finally {
@@ -109,19 +171,43 @@ final class DeltaFormat {
         if (b.getLong(0) != MAGIC) {
             throw new CorruptChunkException(file + " is not a disk delta file");
         }
-        if (b.getInt(HEADER_CRC_AT) != crc(b, HEADER_CRC_AT)) {
+        boolean grown = b.getInt(8) == GROWN_VERSION;
+        if (grown
+                ? b.getInt(SECTOR_CRC_AT) != crc(b, SECTOR_CRC_AT, SECTOR_BYTES)
+                : b.getInt(HEADER_CRC_AT) != crc(b, HEADER_CRC_AT)) {
             throw new CorruptChunkException(file + " is damaged: its header has a wrong checksum");
         }
-        UnsupportedVersionException.check(file, b.getInt(8), SPARSE_VERSION);
-        boolean encrypted = b.getInt(8) == ENCRYPTED_VERSION;
+        UnsupportedVersionException.check(file, b.getInt(8), GROWN_VERSION);
+        boolean encrypted = grown ? b.getInt(ENCRYPTED_AT) != 0 : b.getInt(8) == ENCRYPTED_VERSION;
         long size = b.getLong(16);
+        Header header = new Header(
+                size,
+                ChunkId.get(b, 32),
+                encrypted ? FileKey.get(b, KEY_AT) : null,
+                b.getInt(grown ? FRONT_PAGES_AT : 24),
+                grown ? b.getLong(TAIL_AT) : 0);
         if (b.getInt(12) != BLOCK_BYTES
                 || size < 1
                 || size > DeltaVolume.MAX_SIZE_BYTES
-                || b.getInt(24) != mapPages(size)) {
+                || b.getInt(24) != mapPages(size)
+                || (grown && !hasValidTail(header))) {
             throw new CorruptChunkException(file + " is damaged: its header is inconsistent");
         }
-        return new Header(size, ChunkId.get(b, 32), encrypted ? FileKey.get(b, KEY_AT) : null);
+        return header;
+    }
+
+    private static boolean hasValidTail(Header header) {
+        return header.frontPages() >= 1
+                && header.frontPages() <= mapPages(header.sizeBytes())
+                && header.tailPosition() % PAGE_BYTES == 0
+                && header.tailPosition() >= header.dataPosition() + header.sizeBytes()
+                && header.tailPosition() <= 2 * DeltaVolume.MAX_SIZE_BYTES;
+    }
+
+    static Header header(Path delta) throws IOException {
+        try (NativeFile file = NativeFile.openRead(delta)) {
+            return header(file);
+        }
     }
 
     /** Encodes a map page. {@code words} is null for an empty one. */
@@ -162,9 +248,13 @@ final class DeltaFormat {
 
     /** Covers the whole page except the checksum field. */
     private static int crc(ByteBuffer b, int at) {
+        return crc(b, at, PAGE_BYTES);
+    }
+
+    private static int crc(ByteBuffer b, int at, int end) {
         CRC32C crc = new CRC32C();
         crc.update(b.duplicate().position(0).limit(at));
-        crc.update(b.duplicate().limit(PAGE_BYTES).position(at + 4));
+        crc.update(b.duplicate().limit(end).position(at + 4));
         return (int) crc.getValue();
     }
 }

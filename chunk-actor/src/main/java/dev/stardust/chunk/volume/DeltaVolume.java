@@ -55,7 +55,11 @@ public final class DeltaVolume implements Volume {
     private DeltaEncryption encryption;
 
     private Volume base;
-    private final long sizeBytes;
+    private DeltaFormat.Header header;
+
+    /** Less than the size in the header between {@link #growFile} and {@link #growToBase}. */
+    private volatile long sizeBytes;
+
     private final long dataPosition;
     private final HoleFinder holes = new HoleFinder();
     private final BlockMap map;
@@ -80,12 +84,13 @@ public final class DeltaVolume implements Volume {
         this.file = file;
         this.base = base;
         sizeBytes = base.sizeBytes();
-        dataPosition = DeltaFormat.dataPosition(sizeBytes);
-        FileKey key = checkHeader(file, sizeBytes, baseManifest).key();
+        header = checkHeader(file, sizeBytes, baseManifest);
+        dataPosition = header.dataPosition();
+        FileKey key = header.key();
         data = key == null
                 ? new DeltaData.Plain(file, dataPosition)
                 : new EncryptedData(file, dataPosition, key.resolve(file.path()));
-        map = BlockMap.open(file, sizeBytes, writable);
+        map = BlockMap.open(file, header, sizeBytes, writable);
     }
 
     /**
@@ -183,17 +188,18 @@ public final class DeltaVolume implements Volume {
 
     private static void create(Path path, long size, ChunkId baseManifest) throws IOException {
         AtomicFile.write(path, file -> {
-            DeltaFormat.writeHeader(
-                    file,
-                    new DeltaFormat.Header(
-                            size, baseManifest, FileKey.forNew(path).orElse(null)));
-            BlockMap.create(file, size);
+            DeltaFormat.Header header =
+                    new DeltaFormat.Header(size, baseManifest, FileKey.forNew(path).orElse(null));
+            DeltaFormat.writeHeader(file, header);
+            BlockMap.create(file, header);
         });
     }
 
     private static DeltaFormat.Header checkHeader(NativeFile file, long size, ChunkId baseManifest) throws IOException {
         DeltaFormat.Header h = DeltaFormat.header(file);
-        if (h.sizeBytes() != size || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
+        // Upper layers grow first, so an interrupted growth leaves them larger than their disk.
+        boolean isAhead = h.hasGrown() && h.sizeBytes() > size && DiskLayers.isUpperLayer(h.baseManifest());
+        if ((h.sizeBytes() != size && !isAhead) || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
             throw new CorruptChunkException(file.path() + " belongs to base " + h.baseManifest() + " of "
                     + h.sizeBytes() + " bytes, not to " + baseManifest + " of " + size);
         }
@@ -353,6 +359,7 @@ public final class DeltaVolume implements Volume {
     private void switchToEncrypted(Path path) throws IOException {
         NativeFile plain = file;
         file = encryption.commit();
+header = encryption.header();
         holes.reset();
         withoutReads(() -> data = encryption.data());
         map.moveTo(file);
@@ -417,6 +424,43 @@ public final class DeltaVolume implements Volume {
             throw e;
         }
         unsynced = false;
+    }
+
+    /**
+     * Durably makes the file that of a larger disk, without moving its data. After a crash the file has either size. The
+     * volume keeps its own until {@link #growToBase}.
+     */
+    synchronized void growFile(long largerBytes, ChunkId largerBase) throws IOException {
+        if (largerBytes <= header.sizeBytes()) {
+            return;
+        }
+        flush();
+        stopEncryption();
+        DeltaFormat.Header former = header;
+        DeltaFormat.Header larger = former.grown(largerBytes, largerBase);
+        holes.reset();
+        file.truncate(former.fileBytes()); // An interrupted attempt may have left map pages behind.
+        file.truncate(larger.fileBytes());
+        map.writeTail(larger);
+        try {
+            file.sync();
+            DeltaFormat.writeHeader(file, larger);
+            file.sync();
+        } catch (IOException e) {
+            failure = e; // It is unknown which layout counts.
+            throw e;
+        }
+        header = larger;
+        map.useLayout(larger);
+    }
+
+    /** Takes on the size of the base, which has grown. {@link #growFile} must have made room. */
+    synchronized void growToBase() {
+        withoutReads(() -> {
+            map.grow(base.sizeBytes());
+            sizeBytes = base.sizeBytes();
+        });
+        tracked = tracked == null ? null : tracked.resized(DeltaFormat.blocks(sizeBytes));
     }
 
     /** Starts to write all changed data to the host's disk, and waits only while that disk's queue is full. */

@@ -188,6 +188,13 @@ public final class DirtyBlocks {
         pages = new long[0][];
     }
 
+    /** Returns the members that are below another limit. */
+    DirtyBlocks resized(long limit) {
+        DirtyBlocks resized = new DirtyBlocks(limit);
+        resized.addAll(this);
+        return resized;
+    }
+
     DirtyBlocks copy() {
         DirtyBlocks copy = new DirtyBlocks(blocks);
         copy.pages = Arrays.stream(pages)

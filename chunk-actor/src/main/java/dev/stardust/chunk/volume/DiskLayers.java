@@ -58,6 +58,11 @@ public record DiskLayers(Path extents, Path delta, int ground, int top) {
         return layer == 0 ? manifest : new ChunkId(0, 0, 0, layer);
     }
 
+    /** Whether a base id is that of a layer above layer 0. */
+    static boolean isUpperLayer(ChunkId base) {
+        return !base.isZero() && base.equals(new ChunkId(0, 0, 0, base.w3()));
+    }
+
     /** Returns the layers below {@code layer}. */
     public DiskLayers below(int layer) {
         return new DiskLayers(extents, delta, Math.min(ground, layer - 1), layer - 1);

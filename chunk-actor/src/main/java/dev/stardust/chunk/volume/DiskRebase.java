@@ -1,4 +1,5 @@
 package dev.stardust.chunk.volume;
+import java.util.OptionalLong;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -13,8 +14,9 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * Rebases a disk that no VM is using onto another manifest, which may be larger, and keeps its content. All blocks that
- * differ from the new manifest are copied into one new layer. After a crash the disk is the old one or, after {@link
+ * Rebases a disk that no VM is using onto another manifest, which may be larger, and keeps its content. A manifest that
+ * only adds zeros causes a {@link DiskExtension}. Otherwise all blocks that differ from it are copied into one new
+ * layer. After a crash the disk is the old one or, after {@link
  * #finish}, the new one. Internal: not part of the supported API.
  */
 public final class DiskRebase {
@@ -34,8 +36,14 @@ public final class DiskRebase {
      * @throws IOException if the manifest is smaller than the disk, or a machine uses the disk
      */
     public static void onto(DiskLayers disk, ChunkId root, ChunkTier chunks, SharedMaps maps) throws IOException {
-        prepare(disk, root, chunks, maps);
+        DiskExtension extension = new DiskExtension(chunks, maps);
+        OptionalLong sizeBytes = extension.stage(disk, root);
+        if (sizeBytes.isPresent()) {
+            extension.apply(disk, sizeBytes.getAsLong());
+        } else {
+            prepare(disk, root, chunks, maps);
         finish(disk.extents(), disk.delta());
+        }
     }
 
     /** Writes and commits the new files, and leaves the old ones in place. */
@@ -85,7 +93,7 @@ public final class DiskRebase {
         Files.deleteIfExists(nextExtents(disk));
     }
 
-    /** Completes a rebase that was committed, if there is one. The paths are those of the disk's first layer. */
+    /** Completes a rebase or an extension that was committed, if there is one. The paths are those of the disk's first layer. */
     public static void finish(Path extents, Path delta) throws IOException {
         if (Files.exists(with(delta, READY))) {
             try {
@@ -94,6 +102,7 @@ public final class DiskRebase {
                 replace(extents, delta); // The node and the worker both complete the rebase of a disk in use.
             }
         }
+DiskExtension.finish(extents, delta);
     }
 
     private static synchronized void replace(Path extents, Path delta) throws IOException {

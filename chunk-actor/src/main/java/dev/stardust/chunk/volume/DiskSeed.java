@@ -42,7 +42,9 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
         }
         if (wanted.overlay() != null) {
             OverlayFiles overlay = new OverlayFiles(disk.delta(), layer, 1);
-            link(overlay.extents(), ChunkId.ofHex(wanted.overlay()), original.sizeBytes());
+            ChunkId root = ChunkId.ofHex(wanted.overlay());
+            long overlayBytes = ManifestStore.read(root, chunks).sizeBytes(); // Less if the disk has grown since.
+            link(overlay.extents(), root, Math.min(overlayBytes, original.sizeBytes()));
             Files.createFile(overlay.marker());
         }
         NativeFile.syncDirectory(disk.delta().getParent());
@@ -76,27 +78,26 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
 
     /** Opens the delta of an earlier copy. It reads as zeros where it has no block. */
     public Volume openEarlier(Path delta) throws IOException {
-        return DeltaVolume.openReadOnly(delta, zeros(header(delta).sizeBytes()), null);
+        return DeltaVolume.openReadOnly(delta, zeros(DeltaFormat.header(delta).sizeBytes()), null);
     }
 
-    private static DeltaFormat.Header header(Path delta) throws IOException {
-        try (NativeFile file = NativeFile.openRead(delta)) {
-            return DeltaFormat.header(file);
-        }
-    }
+
 
     /** Replaces the disk's empty top layer with the delta of an earlier copy. After a failure the disk is unchanged. */
     public void adopt(DiskLayers disk, Path earlier) throws IOException {
-        DeltaFormat.Header empty = header(disk.delta(disk.top()));
-        // Opening it checks the size, the block map and the key, and that no worker still writes to the file.
+        DeltaFormat.Header empty = DeltaFormat.header(disk.delta(disk.top()));
+        if (DeltaFormat.header(earlier).sizeBytes() != empty.sizeBytes()) {
+            throw new CorruptChunkException(earlier + " belongs to a disk of another size");
+        }
+        // Opening it checks the block map and the key, and that no worker still writes to the file.
         try (DeltaVolume delta = DeltaVolume.open(earlier, zeros(empty.sizeBytes()), null)) {
             DirtyBlocks holes = delta.present();
             holes.removeAll(DiskDeduplication.withData(delta, holes));
             delta.discardBlocks(holes.ranges(0, holes.size())); // A hole is cheaper to send than its hash.
         }
-        FileKey key = header(earlier).key();
+        
         try (NativeFile file = NativeFile.openWrite(earlier)) {
-            DeltaFormat.writeHeader(file, new DeltaFormat.Header(empty.sizeBytes(), empty.baseManifest(), key));
+            DeltaFormat.writeHeader(file, DeltaFormat.header(file).withBase(empty.baseManifest()));
             file.sync();
         }
         AtomicWrite.to(disk.delta(disk.top())).durable().publish(earlier);

@@ -155,8 +155,8 @@ public final class MachineDisk implements Volume {
     }
 
     Volume openOverlay(ExtentMap map) throws IOException {
-        if (map.sizeBytes() != ground.sizeBytes()) {
-            throw new CorruptChunkException("the overlay of " + files.delta() + " belongs to a disk of another size");
+        if (map.sizeBytes() > ground.sizeBytes()) {
+            throw new CorruptChunkException("the overlay of " + files.delta() + " belongs to a larger disk");
         }
         return grounds.openOverlay(map);
     }
@@ -380,6 +380,53 @@ public final class MachineDisk implements Volume {
         }
     }
 
+    /**
+     * Adds zeros at the end of the disk, without copying any data. {@link DiskExtension} must have staged the extent
+     * maps for that size, and must finish afterwards. The disk must not be frozen meanwhile. Does nothing if it is
+     * large enough. Internal: not part of the supported API.
+     */
+    public void extend(long largerBytes) throws IOException {
+        synchronized (maintenanceLock) {
+            if (largerBytes <= sizeBytes()) {
+                return;
+            }
+            requireOpen();
+            int sealed = DiskLayers.of(files.extents(), files.delta()).ground();
+            if (sealed > layerFiles().ground()) {
+                rebaseKeepingSpace(sealed); // The node was killed at the end of a snapshot.
+            }
+            ChunkId origin = SharedMaps.rootOf(DiskExtension.staged(files.extents(), largerBytes));
+            Volume unused = grounds.open(ExtentMap.open(DiskExtension.staged(files.extents(sealed), largerBytes)));
+            try {
+                unused = extendOnto(unused, origin);
+            } finally {
+                unused.close();
+            }
+        }
+    }
+
+    /** Returns the former image. */
+    private synchronized Volume extendOnto(Volume image, ChunkId origin) throws IOException {
+        deduplication.cancel();
+        TreeMap<Integer, DeltaVolume> all = allLayers();
+        // Layer 0 goes last: its header commits the growth.
+        for (Map.Entry<Integer, DeltaVolume> layer : all.descendingMap().entrySet()) {
+            layer.getValue().growFile(image.sizeBytes(), DiskLayers.below(layer.getKey(), origin));
+        }
+        Volume former = ground.grow(image);
+        all.values().forEach(DeltaVolume::growToBase);
+        return former;
+    }
+
+    private synchronized TreeMap<Integer, DeltaVolume> allLayers() {
+        TreeMap<Integer, DeltaVolume> all = new TreeMap<>(layers);
+        all.put(0, first);
+        if (next != null) {
+            all.put(layers.lastKey() + 1, next);
+        }
+        return all;
+    }
+
     private synchronized DiskMirror startMirror(DeltaVolume copy, ExtentMap target) throws IOException {
         mirror = new DiskMirror(this, copy, ExtentMap.open(files.extents(layers.firstKey())), target);
         return mirror;
@@ -410,16 +457,8 @@ public final class MachineDisk implements Volume {
     /** Does one short step of encrypting the plain layers. Returns false if there was nothing to do. */
     public boolean encryptSome() throws IOException {
         synchronized (maintenanceLock) {
-            Map<Integer, DeltaVolume> all = new TreeMap<>();
-            synchronized (this) {
-                all.putAll(layers);
-                all.put(0, first);
-                if (next != null) {
-                    all.put(layers.lastKey() + 1, next);
-                }
-            }
-            for (Map.Entry<Integer, DeltaVolume> layer : all.entrySet()) {
-                if (use == Use.WRITE && layer.getValue().encryptSome(files.delta(layer.getKey()))) {
+            for (Map.Entry<Integer, DeltaVolume> layer : allLayers().entrySet()) {
+if (use == Use.WRITE && layer.getValue().encryptSome(files.delta(layer.getKey()))) {
                     return true;
                 }
             }

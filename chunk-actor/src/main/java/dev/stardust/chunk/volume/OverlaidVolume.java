@@ -11,7 +11,7 @@ final class OverlaidVolume extends ReadOnlyVolume {
     /** Limits how long a scan blocks the readers. */
     private static final int SCAN_BLOCKS = 1 << 16;
 
-    private final Volume image;
+    private volatile Volume image;
 
     /** Shared by reads, and held exclusively to replace the overlay. Acquire it before the lock on this. */
     private final ReadWriteLock reads = new ReentrantReadWriteLock();
@@ -43,6 +43,20 @@ final class OverlaidVolume extends ReadOnlyVolume {
         }
     }
 
+    /** Replaces the image by one that has more zeros at its end, and takes ownership of it. Returns the former one. */
+    Volume grow(Volume larger) {
+        reads.writeLock().lock();
+        try {
+            synchronized (this) {
+                Volume former = image;
+                image = larger;
+                return former;
+            }
+        } finally {
+            reads.writeLock().unlock();
+        }
+    }
+
     Volume image() {
         return image;
     }
@@ -61,7 +75,8 @@ final class OverlaidVolume extends ReadOnlyVolume {
         synchronized (this) {
             now = map;
         }
-        return now == null ? new DirtyBlocks(DeltaFormat.blocks(sizeBytes())) : blocks(now);
+        long limit = DeltaFormat.blocks(sizeBytes());
+return now == null ? new DirtyBlocks(limit) : blocks(now).resized(limit);
     }
 
     /** Returns those of the blocks that the overlay has. */
@@ -133,7 +148,8 @@ final class OverlaidVolume extends ReadOnlyVolume {
 
     @Override
     public void close() throws IOException {
-        try (image) {
+        Volume last = image;
+try (last) {
             overlay(null, null);
         }
     }

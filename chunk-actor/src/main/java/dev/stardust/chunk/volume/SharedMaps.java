@@ -240,6 +240,11 @@ public final class SharedMaps {
         }
     }
 
+    /** Writes the map of a disk that has only zeros, and therefore no manifest. */
+    void writeZeros(Path file, long sizeBytes) throws IOException {
+        ExtentMap.write(file, Manifest.builder(sizeBytes).build(), ChunkId.ZERO, store);
+    }
+
     /** Gives a disk's map another name, which keeps the map for as long as the name's directory exists. */
     public static void hold(Path name, Path extents) throws IOException {
         Path map = extents.toRealPath();

@@ -351,7 +351,7 @@ class DeltaVolumeTest {
         Path file = dir.resolve("d");
         open(file, new byte[4096]).close();
         ByteBuffer page = ByteBuffer.wrap(pageAt(file, 0)).order(ByteOrder.LITTLE_ENDIAN);
-        page.putInt(8, 4);
+        page.putInt(8, 5);
         CRC32C crc = new CRC32C();
         crc.update(page.array(), 0, 4092);
         page.putInt(4092, (int) crc.getValue());

@@ -1,4 +1,10 @@
 package dev.stardust.cluster.background;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import static org.junit.jupiter.api.Assertions.fail;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -58,6 +64,39 @@ final class BackgroundTest {
         advance(6);
         assertTrue(delay.isDone());
         assertEquals(List.of("first@10", "second@10", "late@20"), ran);
+    }
+
+    @Test
+    void watchdogWaitsWhileWorkAdvancesAndFailsItOnceItStalls() {
+        AtomicLong progress = new AtomicLong();
+        CompletableFuture<String> watched = watch(
+                new CompletableFuture<>(), () -> CompletableFuture.completedStage(progress.get()));
+        for (int i = 0; i < 100; i++) {
+            progress.incrementAndGet();
+            advance(60);
+        }
+        assertFalse(watched.isDone());
+
+        advance(30);
+        assertEquals("stalled", assertThrows(CompletionException.class, () -> watched.getNow(null)).getCause().getMessage());
+    }
+
+    @Test
+    void watchdogKeepsItsLimitIfTheProbeHangsAndLeavesFinishedWorkAlone() {
+        CompletableFuture<String> work = new CompletableFuture<>();
+        CompletableFuture<String> finished = watch(work, () -> fail("the work has finished"));
+        CompletableFuture<String> unanswered = watch(new CompletableFuture<>(), CompletableFuture::new);
+        work.complete("result");
+
+        advance(79);
+        assertFalse(unanswered.isDone());
+        advance(1);
+        assertTrue(unanswered.isCompletedExceptionally());
+        assertEquals("result", finished.getNow(null));
+    }
+
+    private CompletableFuture<String> watch(CompletableFuture<String> work, Supplier<CompletionStage<Long>> probe) {
+        return Watchdog.watch(background, work, Duration.ofMillis(80), probe, () -> new IllegalStateException("stalled"));
     }
 
     @Test

@@ -4,7 +4,7 @@ package dev.stardust.hypervisor.nbd;
  * The parameters negotiated in an NBD handshake.
  *
  * @param export the selected disk
- * @param sizeBytes the size reported to the client; it limits requests even if the disk grows
+ * @param sizeBytes the size reported to the client
  * @param structured whether data is sent in structured replies
  * @param allocation whether the client may query the allocation status
  */

@@ -79,6 +79,7 @@ final class Request {
     }
 
     private int inside(NegotiatedExport agreed, int outside) {
-        return offset >= 0 && offset <= agreed.sizeBytes() && length <= agreed.sizeBytes() - offset ? 0 : outside;
+        long sizeBytes = agreed.export().backend().sizeBytes(); // A container keeps its connection when its disk grows.
+        return offset >= 0 && offset <= sizeBytes && length <= sizeBytes - offset ? 0 : outside;
     }
 }

@@ -123,6 +123,11 @@ public final class ApiServer implements AutoCloseable {
             job.requireReadable(call.caller());
             return job.awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS));
         });
+        routes.on(Api.CANCEL_JOB, call -> {
+            Job job = jobs.get(call.word("job"), call.caller());
+            job.cancel(call.caller());
+            return job.awaitState(0);
+        });
         routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"), call.caller())));
         routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
         routes.on(

@@ -1,4 +1,5 @@
 package dev.stardust.ops.api;
+import dev.stardust.cluster.protocol.ErrorCode;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.security.Role;
@@ -31,6 +32,8 @@ public final class Job {
     private volatile String code = "";
     private volatile String message = "";
     private volatile ClusterException refusal;
+private volatile boolean cancellable;
+private volatile boolean cancelled;
 
     /** Creates a job in the state {@code running}. */
     public Job(String id) {
@@ -71,6 +74,39 @@ public final class Job {
     public void progress(long doneBytes, long totalBytes) {
         total = totalBytes;
         done = doneBytes;
+    }
+
+    /** Lets users cancel the job. Its work must check {@link #isCancelled}. Internal: not part of the supported API. */
+public void allowCancel() {
+cancellable = true;
+    }
+
+    /** Internal: not part of the supported API. */
+    public boolean isCancelled() {
+        return cancelled;
+    }
+
+    /** Like {@link #progress}, for work that can stop at this point. Throws if it must. Internal: not part of the supported API. */
+    public void progressOrCancel(long doneBytes, long totalBytes) {
+        cancellable = true;
+        if (cancelled) {
+            throw new ClusterException(ErrorCode.REFUSED, "the job was cancelled");
+        }
+        progress(doneBytes, totalBytes);
+    }
+
+    void cancel(Caller other) {
+        requireReadable(other);
+        if (isFinished() || !cancellable) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot cancel job " + id + ": "
+                            + (isFinished()
+                                    ? "it has finished"
+                                    : "only snapshots, imports and backups stop on request, while they store data."
+                                            + " To cancel a migration, run 'stardust migrate --cancel VM'"));
+        }
+        cancelled = true;
     }
 
     /** Publishes a partial result. The caller must not modify it afterwards. */

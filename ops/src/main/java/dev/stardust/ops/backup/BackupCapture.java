@@ -89,7 +89,8 @@ public final class BackupCapture {
         picture = current();
     }
 
-    void run() {
+    /** Runs {@code beforeEach} before each VM and volume. It may throw to cancel the backup. */
+void run(Runnable beforeEach) {
         RegistryState state = registry.now();
         state.under("").stream()
                 .filter(entry -> BackupState.isPortable(entry.key()))
@@ -97,12 +98,14 @@ public final class BackupCapture {
         picture.vms().forEach((name, vm) -> {
             // A VM with --rm is not restored, but its volumes are.
             if (vm.passing() == null || !writableVolumes(vm.spec()).isEmpty()) {
-                attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name));
+                beforeEach.run();
+attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name));
             }
         });
         for (String name : picture.volumes().keySet()) {
             if (!volumes.containsKey(name)) {
-                attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
+                beforeEach.run();
+attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
             }
         }
         snapshots.values().forEach(this::addSnapshot);

@@ -21,7 +21,7 @@ public record BackupService(Supplier<BucketTier> bucketTier, Supplier<BackupRunn
                 .backUp(
                         new Buckets.BackupRequest(
                                 BucketService.normalize(request.url()), request.partial(), request.verify()),
-                        job::progress);
+                        job::progressOrCancel);
     }
 
     public List<BackupStore.Listed> backupsIn(String url) throws IOException {

@@ -39,7 +39,7 @@ final class BackupWriter {
     }
 
     Buckets.BackupResult run() throws IOException {
-        capture.run();
+        capture.run(() -> progress.bytes(0, 0));
         try {
             return write();
         } catch (LostChunkException e) {

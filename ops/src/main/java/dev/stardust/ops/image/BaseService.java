@@ -1,4 +1,6 @@
 package dev.stardust.ops.image;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -46,9 +48,7 @@ public record BaseService(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk
             String host = picture.requireAlive(vm);
             picture.vms().get(vm).spec().requireMovable();
             requireOnlyDisks(picture.vms().get(vm).spec());
-            return hostDesk.<BaseSaver.Saved>ask(
-                            host,
-                            SAVE_TIMEOUT,
+            return new LongRequests(hostDesk, picture, host, Subject.ofVm(vm)).<BaseSaver.Saved>ask(SAVE_TIMEOUT,
                             "saving VM " + vm + " as a base",
                             replyTo ->
                                     new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))

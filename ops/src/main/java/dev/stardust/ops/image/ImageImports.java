@@ -105,7 +105,7 @@ public record ImageImports(
             String whyFlat = choice.whyFlat();
             if (choice.known() != null) {
                 Optional<LayeredImport> image =
-                        LayeredImport.store(file, known, choice.known(), chunks, work.path(), job::progress);
+                        LayeredImport.store(file, known, choice.known(), chunks, work.path(), job::progressOrCancel);
                 if (image.isPresent()) {
                     return layered(image.get(), file, boot, picture);
                 }
@@ -153,7 +153,7 @@ public record ImageImports(
                 DiskFile given = DiskFile.open(file, known, temporary);
                 DiskFile data = given.forGuests(temporary)) {
             BootPlan plan = BootPlan.of(boot, data, picture.kernels(), work.path());
-            ImportResult disk = ring.put(data, job::progress);
+            ImportResult disk = ring.put(data, job::progressOrCancel);
             ImageBoot starts = plan.own() == null ? plan.boot() : own(ring, plan);
 
             List<String> notes = new ArrayList<>(plan.notes());

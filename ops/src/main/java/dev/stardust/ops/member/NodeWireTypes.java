@@ -1,4 +1,5 @@
 package dev.stardust.ops.member;
+import dev.stardust.vm.actor.ProgressMeter;
 
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
@@ -109,7 +110,9 @@ public final class NodeWireTypes {
                 .register("events.page", 1, EventDesk.Page.class)
                 .register("usage.measure", 1, HostUsage.Measure.class)
                 .register("usage.report", 1, HostUsage.Report.class)
-                .register("file-systems.measure", 1, FileSystemMeter.Measure.class)
+                .register("progress.query", 1, ProgressMeter.Query.class)
+.register("progress.report", 1, ProgressMeter.Report.class)
+.register("file-systems.measure", 1, FileSystemMeter.Measure.class)
                 .register("file-systems.report", 1, FileSystemMeter.Report.class)
                 .register("collection.step", 1, HostCollection.Step.class)
                 .register("collection.answer", 1, HostCollection.Answer.class)

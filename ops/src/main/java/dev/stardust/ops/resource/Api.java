@@ -23,6 +23,15 @@ public final class Api {
             .withParameter("waitMs", long.class)
             .forViewers();
 
+    public static final Operation<Void, JobState> CANCEL_JOB = Operation.post(
+                    "/jobs/{job}/cancel",
+                    Void.class,
+                    JobState.class,
+                    "Ask a running snapshot, import or backup to stop. The job then fails, unless it finishes first.")
+            .withoutQuorum()
+            .withoutGcHold()
+            .forOperators();
+
     public static final Operation<Void, JobSummary[]> JOBS = Operation.get(
                     "/jobs",
                     JobSummary[].class,

@@ -1,4 +1,5 @@
 package dev.stardust.ops.routes;
+import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.bundle.BundlePacker;
@@ -9,9 +10,9 @@ import dev.stardust.ops.resource.Clusters;
 import java.util.concurrent.CompletableFuture;
 
 /** Handles the API requests that export VMs to bundles (.smolmachine files) and run or import bundles. */
-record BundleRoutes(BundlePacker packer, BundleReader reader, BundleRunner runner) {
+record BundleRoutes(BundlePacker packer, BundleReader reader, BundleRunner runner, JobProgress progress) {
     void addTo(Routes routes) {
-        routes.on(Bundles.PACK, call -> packer.pack(call.body()))
+        routes.on(Bundles.PACK, call -> progress.ofVm(call.job(), call.body().of(), packer.pack(call.body())))
                 .on(Bundles.CHUNKS, call -> packer.chunks(call.body()))
                 .on(Bundles.OFFER, call -> CompletableFuture.completedStage(new Clusters.Offer(reader.offer())))
                 .on(Bundles.CHECK, call -> reader.check(call.body()))

@@ -1,4 +1,5 @@
 package dev.stardust.ops.routes;
+import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -10,7 +11,7 @@ import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Images;
 
 /** Handles the API requests that list, inspect, tag, import, commit and remove images. */
-record ImageRoutes(ImageService images, ImageImports imports, ImageCommitter committer) {
+record ImageRoutes(ImageService images, ImageImports imports, ImageCommitter committer, JobProgress progress) {
     private static final int MAX_MESSAGE = 1000;
 
     void addTo(Routes routes) {
@@ -21,7 +22,7 @@ record ImageRoutes(ImageService images, ImageImports imports, ImageCommitter com
                         call -> images.tag(call.word("image"), call.body().name(), call.is("force")))
                 .on(Images.IMPORT, call -> imports.importImage(call.body(), call.job()))
                 .on(Images.REMOVE, call -> images.remove(call.word("image"), call.is("unused")));
-        routes.on(Images.COMMIT, call -> committer.commit(call.word("vm"), validated(call.body())));
+        routes.on(Images.COMMIT, call -> progress.ofVm(call.job(), call.word("vm"), committer.commit(call.word("vm"), validated(call.body()))));
     }
 
     private static Images.Commit validated(Images.Commit request) {

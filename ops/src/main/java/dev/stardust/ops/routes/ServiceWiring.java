@@ -1,4 +1,5 @@
 package dev.stardust.ops.routes;
+import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -155,15 +156,16 @@ public final class ServiceWiring {
         LargerDisks disks = new LargerDisks(settings.data(), catalog, chunkNode);
         JobTracker jobs = routes.jobs();
         HttpAccess web = new HttpAccess(System.getenv(), settings.data());
-        UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()));
+        JobProgress progress = new JobProgress(catalog, hostDesk);
+UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()));
         new UploadRoutes(uploads, new ImportUploads(uploads, catalog)).addTo(routes);
 
         ImageImports imports = new ImageImports(settings, uploads, catalog, chunkNode, io);
         new ImageRoutes(
                         new ImageService(catalog),
                         imports,
-                        new ImageCommitter(settings, catalog, snapshots, chunkNode, jobs, imports))
-                .addTo(routes);
+                        new ImageCommitter(settings, catalog, snapshots, chunkNode, jobs, imports), progress)
+.addTo(routes);
         new RegistryRoutes(
                         new RegistryPuller(settings, catalog, chunkNode, jobs, web, imports),
                         new ImageExporter(settings, uploads, catalog, chunkNode, jobs, web),
@@ -180,7 +182,7 @@ public final class ServiceWiring {
                         new VolumeService(identity, catalog, registry, hostDesk, contents),
                         new VolumeImporter(settings, uploads, catalog, chunkNode, io, contents),
                         new VolumeCloner(catalog, contents),
-                        new VolumeRestorer(catalog, snapshots, contents))
+                        new VolumeRestorer(catalog, snapshots, contents), progress)
                 .addTo(routes);
         BackupService backups = new BackupService(bucketTier, backupRunner);
         new BucketRoutes(
@@ -221,15 +223,14 @@ public final class ServiceWiring {
                         new VmRestorer(catalog, snapshots, starter, vms),
                         new VmCloner(catalog, snapshots, starter),
                         new SnapshotDiff(settings, catalog, snapshots, chunkNode, jobs),
-                        new BaseService(catalog, hostDesk))
+                        new BaseService(catalog, hostDesk), progress)
                 .addTo(routes);
         new BundleRoutes(
                         new BundlePacker(settings, catalog, hostDesk, snapshots, chunkNode, keys, io, jobs),
                         bundles,
                         new BundleRunner(
-                                settings, uploads, catalog, hostDesk, leader, snapshots, chunkNode, keys, io, bundles,
-                                starter))
-                .addTo(routes);
+                                settings, uploads, catalog, hostDesk, leader, snapshots, chunkNode, keys, io, bundles, starter), progress)
+.addTo(routes);
 
         ClusterSettings clusterSettings = new ClusterSettings(catalog, registry);
         new ClusterRoutes(

@@ -1,4 +1,7 @@
 package dev.stardust.ops.routes;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.ops.host.JobProgress;
+import dev.stardust.ops.api.Call;
 
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.resource.Volumes;
@@ -9,7 +12,7 @@ import dev.stardust.ops.volume.VolumeRules;
 import dev.stardust.ops.volume.VolumeService;
 
 /** Handles the API requests for named volumes and their contents. */
-record VolumeRoutes(VolumeService volumes, VolumeImporter importer, VolumeCloner cloner, VolumeRestorer restorer) {
+record VolumeRoutes(VolumeService volumes, VolumeImporter importer, VolumeCloner cloner, VolumeRestorer restorer, JobProgress progress) {
     void addTo(Routes routes) {
         routes.on(Volumes.LIST, call -> volumes.list())
                 .on(Volumes.GET, call -> volumes.get(call.word("volume")))
@@ -18,17 +21,21 @@ record VolumeRoutes(VolumeService volumes, VolumeImporter importer, VolumeCloner
         routes.on(Volumes.SNAPSHOTS, call -> volumes.snapshots())
                 .on(
                         Volumes.SNAPSHOT,
-                        call -> volumes.snapshot(
-                                call.word("volume"), call.body().name()))
-                .on(Volumes.EXPORT, call -> volumes.export(call.word("volume")))
-                .on(Volumes.CLONE, call -> cloner.createClones(call.word("volume"), call.body()))
+                        call -> following(call, volumes.snapshot(
+                                call.word("volume"), call.body().name())))
+                .on(Volumes.EXPORT, call -> following(call, volumes.export(call.word("volume"))))
+                .on(Volumes.CLONE, call -> following(call, cloner.createClones(call.word("volume"), call.body())))
                 .on(Volumes.IMPORT, call -> importer.importFile(call.word("volume"), call.body(), call.job()))
                 .on(Volumes.UPDATE, call -> volumes.update(call.word("volume"), call.body()))
-                .on(Volumes.RESET, call -> restorer.reset(call.word("volume"), call.body()))
+                .on(Volumes.RESET, call -> following(call, restorer.reset(call.word("volume"), call.body())))
                 .on(
                         Volumes.RESIZE,
                         call -> volumes.resize(
                                 call.word("volume"),
                                 VolumeRules.sizeMib(call.body().size())));
+    }
+
+    private <T> CompletionStage<T> following(Call<?> call, CompletionStage<T> work) {
+        return progress.ofVolume(call.job(), call.word("volume"), work);
     }
 }

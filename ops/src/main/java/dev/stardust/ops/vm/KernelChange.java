@@ -49,7 +49,7 @@ public record KernelChange(
                 .thenCompose(picture -> io.submit(() -> requireMountable(chunkNode, picture, vm, kernel)))
                 .thenCompose(checked ->
                         catalog.change("setting the kernel of VM " + vm, picture -> plan(picture, vm, kernel)))
-                .thenCompose(spec -> vmClient.<VmReply>ask(
+                .thenCompose(spec -> vmClient.<VmReply>askLong(
                                 vm,
                                 RESTART_TIMEOUT.plusSeconds(spec.patienceS()),
                                 "restarting VM " + vm,

@@ -36,7 +36,7 @@ public record MemoryService(Supplier<Catalog> catalog, Supplier<VmClient> vmClie
 
     CompletionStage<MemoryRequest.Response> askHost(ResolvedSpec vm, Verb verb, String... arguments) {
         return vmClient.get()
-                .<MemoryRequest.Response>ask(
+                .<MemoryRequest.Response>askLong(
                         vm.name(),
                         verb == Verb.SHOW ? SHOW_TIMEOUT : SAVE_TIMEOUT,
                         "accessing the persistent memory of VM " + vm.name(),

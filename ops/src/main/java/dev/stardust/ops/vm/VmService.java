@@ -188,7 +188,7 @@ public record VmService(
                                 .orElse(0));
         String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
         return vmClient.get()
-                .<VmReply>ask(vm, timeout, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
+                .<VmReply>askLong(vm, timeout, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
                 .thenApply(reply -> {
                     reply.orThrow();
                     return new Named(vm);

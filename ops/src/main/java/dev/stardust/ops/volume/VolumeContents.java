@@ -1,4 +1,5 @@
 package dev.stardust.ops.volume;
+import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -100,7 +101,7 @@ public record VolumeContents(
                 .ask(
                         picture,
                         volume.host(),
-                        "accessing volume " + name,
+                        Subject.ofVolume(name), "accessing volume " + name,
                         replyTo -> new VolumeOrder(verb, name, volume.sizeMib(), content, replyTo));
     }
 

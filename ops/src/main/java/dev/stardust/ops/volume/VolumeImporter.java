@@ -62,7 +62,7 @@ public record VolumeImporter(
                         + " MiB, but the volume is limited to " + mostMib + " MiB");
             }
             ChunkId content = new ImageImporter(chunkNode.get().tier())
-                    .importImage(disk, false, job::progress)
+                    .importImage(disk, false, job::progressOrCancel)
                     .root();
             volume = new VolumeEntry(host, (int) Math.max(neededMib, wantedMib), content.hex())
                     .withMountable(disk.isCreatedFromFiles());

@@ -1,4 +1,5 @@
 package dev.stardust.ops.volume;
+import dev.stardust.vm.actor.VmReply;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -155,8 +156,20 @@ public record VolumeService(
                         "cannot shrink volume " + name + ": it has " + volume.sizeMib()
                                 + " MiB and can only grow. Copy its files into a smaller volume instead");
             }
-            return contents.send(picture, Verb.GROW, name, volume.sized(sizeMib), volume.origin())
-                    .thenCompose(done -> contents.recordSize(name, done, sizeMib));
+            Verb verb = picture.allHaveLevel(HostEntry.SIZES_LEVEL) ? Verb.EXTEND : Verb.GROW;
+            return contents.send(picture, verb, name, volume.sized(sizeMib), volume.origin())
+                    .thenCompose(done -> contents.recordSize(name, done, sizeMib)
+                            .thenApply(grown -> requireFileSystem(grown, done.reply())));
         });
+    }
+
+    private static Volume requireFileSystem(Volume grown, VmReply reply) {
+        if (!reply.message().isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "volume " + grown.name() + " has grown, but its file system has not: " + reply.message()
+                            + ". Repeat the command, or run 'stardust restart " + reply.vm() + "'");
+        }
+        return grown;
     }
 }

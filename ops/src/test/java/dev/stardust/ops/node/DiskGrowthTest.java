@@ -65,8 +65,8 @@ class DiskGrowthTest {
     @Test
     void aVmWhoseDiskCannotGrowComesBackWithItsData() throws Exception {
         String written = deployWithWrites("full");
-        // The copy of the second disk fails, as on a full host, after the first disk has grown.
-        Path obstacle = folder.resolve("data/vms/full/disk-1.delta.next");
+        // The growth of the second disk fails, as on a full host, after the first disk has grown.
+        Path obstacle = folder.resolve("data/vms/full/disk-1.extents.grown-" + (2 << 20));
         Files.createDirectories(obstacle.resolve("in-the-way"));
 
         String why = failure(file("full", ROLLING, 1, 2));

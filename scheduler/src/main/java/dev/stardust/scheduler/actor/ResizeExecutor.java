@@ -1,4 +1,6 @@
 package dev.stardust.scheduler.actor;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -79,9 +81,7 @@ final class ResizeExecutor {
                 catalog,
                 picture,
                 host,
-                hosts.<Result>ask(
-                        host,
-                        HOST_TIMEOUT.plusSeconds((long) GUEST_STEPS * timeoutS),
+                new LongRequests(hosts, picture, host, Subject.ofVm(spec.name())).<Result>ask(HOST_TIMEOUT.plusSeconds((long) GUEST_STEPS * timeoutS),
                         "changing VM " + spec.name(),
                         replyTo -> new Reconfigure(spec.name(), spec, timeoutS, false, replyTo)));
     }

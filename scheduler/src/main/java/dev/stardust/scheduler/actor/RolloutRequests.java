@@ -1,4 +1,6 @@
 package dev.stardust.scheduler.actor;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
@@ -326,7 +328,7 @@ final class RolloutRequests {
             Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placements().getOrDefault(step.vm(), step.place()).host();
         return HostWatch.watching(
-                catalog, picture, host, hosts.ask(host, startTimeout, "starting VM " + step.vm(), message));
+                catalog, picture, host, new LongRequests(hosts, picture, host, Subject.ofVm(step.vm())).ask(startTimeout, "starting VM " + step.vm(), message));
     }
 
     private CompletionStage<VmReply> start(Step step, Picture picture) {

@@ -1,4 +1,6 @@
 package dev.stardust.scheduler.snapshot;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.volume.HostTasks.Subject;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.Background;
@@ -44,8 +46,10 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /** The snapshot service. It asks hosts to save VMs, and adds, protects and removes snapshots in the cluster state. */
 public final class SnapshotDesk {
-    /** Long, because disks can be large. */
+    /** For an older host, which reports no progress. */
     private static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
+
+    private static final Duration STALL_LIMIT = Duration.ofMinutes(10);
 
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
@@ -259,7 +263,7 @@ public final class SnapshotDesk {
             }
         }
         return this.<BaseSaver.Saved>ask(
-                        picture, host, "saving VM " + vm, told -> new HostActor.SaveBase(vm, vm, "", how, told))
+                        picture, host, Subject.ofVm(vm), "saving VM " + vm, told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
@@ -281,7 +285,7 @@ public final class SnapshotDesk {
         return this.<BaseSaver.Saved>ask(
                         asked,
                         host,
-                        "saving the leftover disks of VM " + vm,
+                        Subject.ofVm(vm), "saving the leftover disks of VM " + vm,
                         told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
                 .thenCompose(saved -> register("recording the leftover disks of VM " + vm, picture -> {
                     if (!saved.error().isEmpty()) {
@@ -315,6 +319,17 @@ public final class SnapshotDesk {
         requireKeeps(picture, host);
         CompletableFuture<R> answer =
                 hosts.ask(host, SAVE_TIMEOUT, what, message).toCompletableFuture();
+        failWithNode(picture, host, what, answer);
+        return answer;
+    }
+
+    /** Like the other {@code ask}, but fails only when the host's work on the subject stalls. Internal: not part of the supported API. */
+    public <R> CompletionStage<R> ask(
+            Picture picture, String host, Subject subject, String what, Function<ActorRef<R>, HostActor.Command> message) {
+        requireKeeps(picture, host);
+        LongRequests requests = new LongRequests(hosts, picture, host, subject);
+        CompletableFuture<R> answer = requests.ask(requests.reportsProgress() ? STALL_LIMIT : SAVE_TIMEOUT, what, message)
+                .toCompletableFuture();
         failWithNode(picture, host, what, answer);
         return answer;
     }

@@ -120,7 +120,8 @@ public final class ChunkBaseSaver implements BaseSaver {
                 case MAKE -> volumes.create(volume);
                 case REPLACE -> volumes.replace(volume);
                 case KEEP, GROW -> volumes.snapshot(volume);
-                case MAKE_LOCAL -> volumes.makeLocal(volume);
+                case EXTEND -> volumes.extend(volume);
+case MAKE_LOCAL -> volumes.makeLocal(volume);
             };
         });
     }

@@ -23,12 +23,15 @@ public record VolumeOrder(Verb verb, String volume, int sizeMib, String content,
         /** Enlarges the volume to the given size. */
         GROW,
         /** Deletes the copies on other hosts. Internal: not part of the supported API. */
-        MAKE_LOCAL
+        MAKE_LOCAL,
+        /** Like {@link #GROW}, but copies no data, and a VM may write to the volume. Internal: not part of the supported API. */
+        EXTEND
     }
 
     /**
      * The result of a volume operation.
      *
+     * @param reply after a successful {@link Verb#EXTEND}, its message is empty or says why the file system has not grown
      * @param content the manifest of the volume's content, or null
      * @param inTheWay the VM whose use of the volume caused a refusal; otherwise null
      */

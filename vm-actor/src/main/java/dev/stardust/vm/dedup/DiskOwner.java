@@ -27,7 +27,6 @@ interface DiskOwner {
     }
 
     record Worker(RemoteMachine machine, String serial, long idleMs) implements DiskOwner {
-        private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
         @Override
         public DedupBatch select(long maxBytes) {
@@ -42,7 +41,7 @@ interface DiskOwner {
 
         private <T> T ask(String operation, Object arguments, Class<T> response) {
             return WorkerCodec.fromTree(
-                    machine.request(operation, arguments, TIMEOUT)
+                    machine.requestLong(operation, arguments)
                             .toCompletableFuture()
                             .join(),
                     response);

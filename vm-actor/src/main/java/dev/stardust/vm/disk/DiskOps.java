@@ -26,6 +26,12 @@ public final class DiskOps {
     /** Grows a disk; see {@link MachineDisk#grow}. The layer is ignored. */
     public static final String GROW = "disk.grow";
 
+    /** Takes an {@link Extend}; see {@link MachineDisk#extend}. Internal: not part of the supported API. */
+    public static final String EXTEND = "disk.extend";
+
+    /** Takes an {@link Extend}; see {@link MountedDisks#grow}. Internal: not part of the supported API. */
+    public static final String GROW_MOUNT = "disk.grow-mount";
+
     /** Takes a {@link Select}, and returns the next batch to deduplicate; see {@link MachineDisk#deduplication}. */
     public static final String DEDUP_SELECT = "disk.dedup.select";
 
@@ -45,6 +51,9 @@ public final class DiskOps {
 
     /** Whether the overlay is now in use. */
     public record Committed(boolean active) {}
+
+    /** A disk's serial number and its new size. Internal: not part of the supported API. */
+    public record Extend(String serial, long sizeBytes) {}
 
     /** One layer of a disk. */
     public record Layer(int disk, int layer) {}

@@ -6,4 +6,7 @@ public interface MountedDisks {
     void freeze();
 
     void thaw();
+
+    /** Lets the file system of a disk fill the disk, which has grown to that size. */
+    void grow(String serial, long sizeBytes);
 }

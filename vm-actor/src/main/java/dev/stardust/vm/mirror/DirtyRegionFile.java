@@ -81,6 +81,13 @@ public final class DirtyRegionFile implements AutoCloseable {
         }
     }
 
+    /** Adds clean regions for a copy that has grown and has not been written since. */
+    public static void extend(Path path, int formerRegions, int regions) throws IOException {
+        try (DirtyRegionFile file = open(path)) {
+            file.store(file.load(formerRegions), regions);
+        }
+    }
+
     /** Returns the dirty regions of a disk that has this many. */
     public static BitSet read(Path path, int regions) throws IOException {
         try (DirtyRegionFile file = new DirtyRegionFile(NativeFile.openRead(path))) {

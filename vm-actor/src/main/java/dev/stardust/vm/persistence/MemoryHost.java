@@ -43,8 +43,6 @@ public record MemoryHost(
         KeyWrapper keys,
         EventLog events,
         SaveDirectories directories) {
-    /** Enough to read or write the largest persistent memory on a slow disk. */
-    private static final Duration WORKER_TIMEOUT = Duration.ofHours(2);
 
     /** The {@link StoredSave#approved} of regions that an unverified kernel wrote. It matches no boot configuration. */
     static final String UNVERIFIED = "unverified";
@@ -63,7 +61,7 @@ public record MemoryHost(
 
     static MemoryOps.Report ask(RemoteMachine machine, String operation, Object arguments) {
         return WorkerCodec.fromTree(
-                machine.request(operation, arguments, WORKER_TIMEOUT)
+                machine.requestLong(operation, arguments)
                         .toCompletableFuture()
                         .join(),
                 MemoryOps.Report.class);

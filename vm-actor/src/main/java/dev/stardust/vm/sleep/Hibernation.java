@@ -37,7 +37,6 @@ import org.slf4j.LoggerFactory;
 public record Hibernation(
         Path data, SleepPorts ports, SavedMemories memories, MachineRequests requests, WorkerMove moves) {
     private static final Logger LOG = LoggerFactory.getLogger(Hibernation.class);
-    private static final Duration TIMEOUT = Duration.ofMinutes(30);
 
     public SleepImage image(String vm) {
         return SleepImage.of(data, vm);
@@ -62,7 +61,7 @@ public record Hibernation(
     }
 
     private static void ask(RemoteMachine machine, String operation, Object arguments) {
-        machine.request(operation, arguments, TIMEOUT).toCompletableFuture().join();
+        machine.requestLong(operation, arguments).toCompletableFuture().join();
     }
 
     public static void pause(RemoteMachine machine) {

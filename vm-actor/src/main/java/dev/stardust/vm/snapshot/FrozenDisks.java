@@ -36,7 +36,6 @@ import org.slf4j.LoggerFactory;
  */
 final class FrozenDisks {
     private static final Logger LOG = LoggerFactory.getLogger(FrozenDisks.class);
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     /** A stopped machine releases its disks after a short delay. */
     private static final RetryPolicy RELEASE_WAIT = RetryPolicy.POLL.withinSeconds(10);
@@ -55,12 +54,12 @@ final class FrozenDisks {
 
     /** Asks the worker to create the next layers before the pause. If this fails, it creates them during the pause. */
     static CompletionStage<?> prepare(RemoteMachine machine) {
-        return machine.request(DiskOps.PREPARE, Map.of(), TIMEOUT).exceptionally(failure -> null);
+        return machine.requestLong(DiskOps.PREPARE, Map.of()).exceptionally(failure -> null);
     }
 
     /** Flushes the frozen layers so that they can be read. A machine that has exited needs no flush. */
     static CompletionStage<?> flush(RemoteMachine machine) {
-        return machine.request(DiskOps.FLUSH, Map.of(), TIMEOUT).exceptionally(failure -> {
+        return machine.requestLong(DiskOps.FLUSH, Map.of()).exceptionally(failure -> {
             if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.NO_SUCH_VM) {
                 return null;
             }
@@ -143,7 +142,7 @@ final class FrozenDisks {
                             }
                         },
                         blocking)
-                .thenCompose(made -> machine.request(DiskOps.REBASE, new DiskOps.Layer(disk, layers[disk]), TIMEOUT)));
+                .thenCompose(made -> machine.requestLong(DiskOps.REBASE, new DiskOps.Layer(disk, layers[disk]))));
     }
 
     /** Like {@link #rebase}, for one disk that was frozen without a machine. Blocks. */
@@ -157,7 +156,7 @@ final class FrozenDisks {
 
     /** Undoes the freeze after a failed snapshot. */
     static CompletionStage<?> thaw(String vm, RemoteMachine machine, int[] layers) {
-        return each(vm, layers, disk -> machine.request(DiskOps.THAW, new DiskOps.Layer(disk, layers[disk]), TIMEOUT));
+        return each(vm, layers, disk -> machine.requestLong(DiskOps.THAW, new DiskOps.Layer(disk, layers[disk])));
     }
 
     @FunctionalInterface

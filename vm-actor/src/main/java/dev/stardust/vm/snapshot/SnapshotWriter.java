@@ -1,4 +1,7 @@
 package dev.stardust.vm.snapshot;
+import dev.stardust.cluster.background.TaskProgress;
+import static dev.stardust.vm.volume.LayerSealer.dataBytes;
+import dev.stardust.vm.volume.CountingSink;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -45,10 +48,11 @@ final class SnapshotWriter {
      *
      * @param links a new directory for links to the frozen layers, which outlive a removal or a resize of the disks
      */
-    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Path links, Runnable captured) throws IOException {
-        CountingSink sink = new CountingSink(chunks.sink(options.level()));
+    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Path links, Runnable captured, TaskProgress progress) throws IOException {
+        CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
         int[] layers = frozen.freeze(vm);
         frozen.link(vm, layers, links);
+progress.expect(dataBytes(links));
         StoredSave regions = vm.extras().persistentMemory() == null
                 ? null
                 : host.persistentMemories().orElseThrow().storeStopped(vm, sink);
@@ -84,9 +88,10 @@ final class SnapshotWriter {
     }
 
     /** Stores what the worker of a running VM has exported. */
-    Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent)
-            throws IOException {
-        CountingSink sink = new CountingSink(chunks.sink(options.level()));
+    Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, TaskProgress progress) throws IOException {
+progress.expect(
+(options.disksAlone() ? 0 : dataBytes(export.folder())) + (options.savesDisks() ? dataBytes(export.links()) : 0));
+CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
         ExportedMemory exported = options.disksAlone()
                 ? null
                 : ExportedMemory.store(export.folder(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);

@@ -1,4 +1,5 @@
 package dev.stardust.vm.snapshot;
+import dev.stardust.vm.volume.HostTasks;
 
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.NativeFile;
@@ -64,9 +65,11 @@ public final class Snapshotter {
         private final CompletableFuture<Void> finished = new CompletableFuture<>();
         private final WriterLease lease = chunks.store().lease();
         private final CompletableFuture<VolumeHolds.Hold> held;
-        private final String vm;
+        private final HostTasks.Task task;
+private final String vm;
 
-        Run(ResolvedSpec spec) {
+Run(ResolvedSpec spec) {
+task = hostDisks.volumes().tasks().open(spec);
             vm = spec.name();
             held = CompletableFuture.supplyAsync(
                     () -> hostDisks.hold(spec.extras().volumes()), blocking);
@@ -75,6 +78,7 @@ public final class Snapshotter {
         void finish() {
             var unused = held.thenAccept(VolumeHolds.Hold::close);
             lease.close();
+task.close();
             runs.remove(vm, this);
             captured.complete(null);
             finished.complete(null);
@@ -111,7 +115,7 @@ public final class Snapshotter {
                 .whenComplete((files, failure) -> run.captured.complete(null));
         CompletionStage<Snapshot> saved = export.thenCompose(files ->
                         files.layers() == null ? CompletableFuture.completedStage(files) : flushed(machine, files))
-                .thenApplyAsync(files -> store(vm, files, options, parent.join()), blocking)
+                .thenApplyAsync(files -> store(vm, files, options, parent.join(), run), blocking)
                 .thenCompose(snapshot -> reportStored(machine, id, snapshot));
         // The caller gets the result before the disks are rebased onto the new chunks, or thawed after a failure.
         saved.handle((done, failure) -> export.thenCompose(
@@ -168,9 +172,9 @@ public final class Snapshotter {
                         .handle((done, failure) -> snapshot);
     }
 
-    private Snapshot store(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent) {
-        try {
-            return writer.writeExported(vm, export, options, parent);
+    private Snapshot store(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, Run run) {
+try {
+return writer.writeExported(vm, export, options, parent, run.task.progress());
         } catch (IOException e) {
             throw new UncheckedIOException("cannot store the snapshot: " + e.getMessage(), e);
         }
@@ -230,7 +234,7 @@ public final class Snapshotter {
         if (options.disksAlone()) {
             return CompletableFuture.completedStage(null);
         }
-        return machine.request(BaseExport.AHEAD, arguments, exportTimeout(vm)).exceptionally(failure -> null);
+        return machine.requestLong(BaseExport.AHEAD, arguments).exceptionally(failure -> null);
     }
 
     private static Duration exportTimeout(ResolvedSpec vm) {
@@ -266,8 +270,8 @@ public final class Snapshotter {
         return run.held
                 .thenCompose(held -> new BlockingTasks(blocking).get(() -> {
                     try {
-                        return writer.writeStopped(vm, options, links, () -> run.captured.complete(null));
-                    } finally {
+                        return writer.writeStopped(vm, options, links, () -> run.captured.complete(null), run.task.progress());
+} finally {
                         delete(links);
                     }
                 }))

@@ -1,4 +1,7 @@
 package dev.stardust.vm.start;
+import dev.stardust.vm.spec.Shape;
+import java.util.OptionalLong;
+import dev.stardust.vm.volume.LiveExtension;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DiskLayers;
@@ -16,13 +19,12 @@ import java.util.Objects;
 import java.util.concurrent.CompletionException;
 
 /**
- * Grows the disks of running VMs. The worker copies the blocks that differ from the larger manifest into a new layer,
- * so a disk ends up as after a growth at boot. Methods block.
+ * Grows the disks of running VMs. A disk ends up as after a {@link DiskRebase} at boot: it is extended in place if
+ * possible, and otherwise the worker copies the blocks that differ from the larger manifest into a new layer. Methods block.
  *
  * <p>Internal: not part of the supported API.
  */
 public final class DiskGrowth {
-    private static final Duration TIMEOUT = Duration.ofHours(1);
 
     private final HostDisks disks;
 
@@ -42,10 +44,10 @@ public final class DiskGrowth {
         }
         DiskLayers layers = disks.layers(vm, disk, 0);
         ChunkId root = ChunkId.ofHex(largerManifest);
-        if (!settledManifest(vm, disk).equals(largerManifest)) {
-            disks.prepareGrowth(layers, root);
+        if (!settledManifest(vm, disk).equals(largerManifest) && !extend(layers, disk, root, machine)) {
+ disks.prepareGrowth(layers, root);
             try {
-                machine.request(DiskOps.GROW, new DiskOps.Layer(disk, 0), TIMEOUT)
+                machine.requestLong(DiskOps.GROW, new DiskOps.Layer(disk, 0))
                         .toCompletableFuture()
                         .join();
             } catch (CompletionException e) {
@@ -55,8 +57,13 @@ public final class DiskGrowth {
             }
         }
         DiskRebase.settle(layers);
-        disks.grown(layers, root);
+        disks.grown(disks.layers(vm, disk, 0));
         return ExtentMap.open(layers.extents()).sizeBytes();
+    }
+
+    private boolean extend(DiskLayers layers, int disk, ChunkId root, RemoteMachine machine) throws IOException {
+        OptionalLong sizeBytes = disks.extension().stage(layers, root);
+        return sizeBytes.isPresent() && LiveExtension.apply(machine, Shape.disk(disk), layers, sizeBytes.getAsLong());
     }
 
     /**

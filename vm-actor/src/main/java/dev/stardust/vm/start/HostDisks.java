@@ -1,4 +1,5 @@
 package dev.stardust.vm.start;
+import dev.stardust.chunk.volume.DiskExtension;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -325,8 +326,13 @@ public final class HostDisks {
     }
 
     /** Starts to fetch the missing chunks of a disk that has grown. */
-    void grown(DiskLayers disk, ChunkId root) {
-        arrivals.add(disk.extents(), root);
+    void grown(DiskLayers disk) throws IOException {
+        Path extents = disk.extents(disk.ground());
+        arrivals.add(extents, SharedMaps.rootOf(extents));
+    }
+
+    DiskExtension extension() {
+        return new DiskExtension(chunks, maps());
     }
 
     /** Returns the layers of a disk whose files are in that directory. */

@@ -46,7 +46,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class WorkerMove {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerMove.class);
-    private static final Duration TIMEOUT = Duration.ofMinutes(10);
     private static final RetryPolicy RESTORE = RetryPolicy.everyMs(0)
             .increasing(Duration.ofSeconds(1), Duration.ofSeconds(4))
             .attempts(6);
@@ -148,7 +147,7 @@ public final class WorkerMove {
     }
 
     private static JsonNode ask(RemoteMachine machine, String operation, Object arguments) {
-        return machine.request(operation, arguments, TIMEOUT)
+        return machine.requestLong(operation, arguments)
                 .toCompletableFuture()
                 .join();
     }

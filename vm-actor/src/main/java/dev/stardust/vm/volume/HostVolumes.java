@@ -1,4 +1,5 @@
 package dev.stardust.vm.volume;
+import dev.stardust.chunk.volume.DiskExtension;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -82,6 +83,7 @@ public final class HostVolumes {
     private final ChunkTier chunks;
     private final DiskArrivals arrivals;
     private final VolumeHolds holds = new VolumeHolds();
+private final HostTasks tasks = new HostTasks();
     private volatile VolumeIds ids = new VolumeIds(Optional::empty);
     private volatile Optional<HostMirrors> mirrors = Optional.empty();
 
@@ -134,6 +136,15 @@ public final class HostVolumes {
     public DiskFiles describe(VolumeMount volume) throws IOException {
         DiskFiles files = DiskFiles.of(layers(volume.name()), volume.serial(), volume.readOnly(), DiskLimit.NONE);
         return volume.replicated() == null ? files : files.withCopies();
+    }
+
+    public HostTasks tasks() {
+return tasks;
+}
+
+/** Returns the operations that enlarge volumes in place. */
+    public VolumeGrowth growth() {
+        return new VolumeGrowth(this, new DiskExtension(chunks, arrivals.maps()), ids);
     }
 
     /** Returns the volume's directory, which may not exist. */
@@ -264,7 +275,7 @@ public final class HostVolumes {
     /** Returns the layers of an existing volume. */
     public DiskLayers layers(String volume) throws IOException {
         Path files = folder.resolve(volume);
-        return DiskLayers.of(files.resolve(EXTENTS), files.resolve(DELTA));
+        return CopyPaths.in(files).layers();
     }
 
     private synchronized Path createIfMissing(VolumeMount volume, Optional<String> id) throws IOException {

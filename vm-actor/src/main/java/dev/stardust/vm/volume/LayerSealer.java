@@ -1,4 +1,10 @@
 package dev.stardust.vm.volume;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import java.nio.file.LinkOption;
+import java.nio.file.Files;
+import java.io.UncheckedIOException;
+import dev.stardust.chunk.volume.DiskUsage;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -52,6 +58,23 @@ public final class LayerSealer {
         try (MachineDisk below =
                 MachineDisk.open(frozen, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.FROZEN)) {
             return ManifestStore.writeChanges(below.seal(before, sink, THREADS), before, sink);
+        }
+    }
+
+    /** Returns the space that the files in a directory take, as an estimate of the work to store them. */
+    public static long dataBytes(Path directory) {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.mapToLong(LayerSealer::allocatedBytes).sum();
+        } catch (IOException | UncheckedIOException gone) {
+            return 0;
+        }
+    }
+
+    private static long allocatedBytes(Path file) {
+        try {
+            return Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS) ? DiskUsage.allocatedBytes(file) : 0;
+        } catch (IOException gone) {
+            return 0;
         }
     }
 

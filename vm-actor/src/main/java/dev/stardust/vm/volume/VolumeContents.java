@@ -1,4 +1,5 @@
 package dev.stardust.vm.volume;
+import java.util.List;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -49,6 +50,21 @@ public final class VolumeContents {
         return rewrite(volume, true);
     }
 
+    /** Enlarges a volume in place, if it is a mirror or has no copies. Returns the content of {@code volume}. */
+    public String extend(VolumeMount volume) throws IOException {
+        VolumeHolds.Hold hold = volumes.hold(volume.name());
+        try (hold;
+                HostMirrors.Hold mirror = volumes.holdMirror(volume.name())) {
+            boolean mirrored = volumes.hasMirror(volume.name()) && mirror.acquire();
+            if (mirrored || replicator.get().filter(replicas -> replicas.has(volume.name())).isEmpty()) {
+                volumes.lock(volume).close(); // Creates a missing volume.
+                volumes.growth().extendUnused(volume.name(), (long) volume.sizeMib() << 20);
+                return volume.content();
+            }
+        }
+        return snapshot(volume);
+    }
+
     /** Brings a volume's data to this host, and then deletes its other copies. Returns the content of {@code volume}. */
     public String makeLocal(VolumeMount volume) throws IOException {
         try (HostMirrors.Hold mirror = volumes.holdMirror(volume.name())) {
@@ -83,7 +99,10 @@ public final class VolumeContents {
         ChunkTier ring = chunks.tier();
         VolumeMount wanted = volume;
         if (keepsContent) {
-            wanted = volume.now(sealer.seal(volumes.layers(name), ring).hex());
+            try (HostTasks.Task task = volumes.tasks().open(List.of(HostTasks.Subject.ofVolume(name)))) {
+                task.progress().expect(LayerSealer.dataBytes(volumes.folder(name)));
+                wanted = volume.now(sealer.seal(volumes.layers(name), new CountingSink(ring, task.progress())).hex());
+            }
             ring.sync();
         }
         if (volume.readOnly()) {

@@ -425,4 +425,9 @@ public final class VolumeReplicator implements AutoCloseable {
         clock.shutdownNow();
         threads.shutdown();
     }
+
+    /** Whether the cluster has a replica of a volume. */
+    boolean has(String volume) {
+        return catalog.now().find(Kind.REPLICAS, volume).isPresent();
+    }
 }

@@ -25,7 +25,7 @@ final class HotplugHandlers {
     }
 
     private static CompletionStage<JsonNode> run(HostedMachine vm, Runnable step) {
-        if (vm.spec().layout() == null) {
+        if (vm.spec().layout() == null || vm.changer() == null) {
             throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm.name() + " has no hotplug");
         }
         return CompletableFuture.supplyAsync(

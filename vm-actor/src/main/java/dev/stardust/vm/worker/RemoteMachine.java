@@ -1,4 +1,7 @@
 package dev.stardust.vm.worker;
+import dev.stardust.cluster.background.Background;
+import java.util.concurrent.atomic.AtomicLong;
+import dev.stardust.cluster.background.Watchdog;
 
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
@@ -26,6 +29,10 @@ import java.util.concurrent.CompletionStage;
  */
 @RunsIn(NODE)
 public final class RemoteMachine implements Machine {
+    private static final Duration STALL_LIMIT = Duration.ofMinutes(2);
+    private static final Duration NO_TIMEOUT = Duration.ofDays(30);
+
+    private final AtomicLong progress = new AtomicLong();
     private final Workers workers;
     private volatile WorkerHandle worker;
     private final String name;
@@ -151,6 +158,33 @@ public final class RemoteMachine implements Machine {
     public CompletionStage<JsonNode> request(String op, Object args, Duration timeout) {
         return moved.thenCompose(
                 done -> worker.request(op, new Protocol.Extension(name, epoch, WorkerCodec.toTree(args)), timeout));
+    }
+
+    /**
+     * Like {@link #request}, for an operation whose time grows with the VM's memory or disks. It times out only when the
+     * worker has moved no data for two minutes. Internal: not part of the supported API.
+     */
+    public CompletionStage<JsonNode> requestLong(String op, Object args) {
+        WorkerActivity activity = new WorkerActivity(worker.process().pid());
+        AtomicLong counted = new AtomicLong();
+        return Watchdog.watch(
+                Background.shared(),
+                request(op, args, NO_TIMEOUT),
+                STALL_LIMIT,
+                () -> {
+                    long mib = activity.measure();
+                    progress.addAndGet(mib - counted.getAndSet(mib));
+                    return CompletableFuture.completedStage(mib);
+                },
+                () -> new WorkerException(
+                        WorkerException.Code.TIMEOUT,
+                        "worker " + workerId() + " has made no progress with " + op + " for " + STALL_LIMIT.toSeconds()
+                                + " s. Check the host's disks"));
+    }
+
+    /** Returns a number that grows while long requests make progress. Internal: not part of the supported API. */
+    public long progress() {
+        return progress.get();
     }
 
     /** Asks where the machine's memory is. Fails until the machine has run. Internal: not part of the supported API. */

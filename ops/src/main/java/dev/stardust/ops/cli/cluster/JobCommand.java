@@ -25,9 +25,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "job",
         mixinStandardHelpOptions = true,
-        description = "Show a node's long-running operations.",
+        description = "Show and cancel a node's long-running operations.",
         footer = "stardust job ls",
-        subcommands = {JobCommand.Ls.class, JobCommand.Inspect.class})
+        subcommands = {JobCommand.Ls.class, JobCommand.Inspect.class, JobCommand.Cancel.class})
 public final class JobCommand {
     @Command(
             name = "ls",
@@ -105,6 +105,38 @@ public final class JobCommand {
         @Override
         protected void show(PrintWriter out, Api.JobState job) {
             out.println(ApiClient.JSON.valueToTree(job).toPrettyString());
+        }
+    }
+
+    @Command(
+            name = "cancel",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Cancel a snapshot, an import or a backup, and wait until it has stopped.",
+                "Exits with code 4 if the job cannot be cancelled or finishes first."
+            },
+            footer = "stardust job cancel 816ae8d6")
+    static final class Cancel extends ResultCommand<Api.JobState> {
+        private static final int WAIT_MS = 5_000;
+
+        @Parameters(paramLabel = "ID", description = "Id of the job, or a unique prefix of it.")
+        private String id;
+
+        @Override
+        protected Api.JobState fetch(ApiClient client) {
+            Api.JobState job = client.ask(Api.CANCEL_JOB, null, id);
+            while (job.state().equals("running")) {
+                job = client.askWith("waitMs=" + WAIT_MS, Api.JOB, null, job.job());
+            }
+            if (job.state().equals("done")) {
+                throw new CliException(CliException.CONFLICT, "job " + job.job() + " finished before it could be cancelled");
+            }
+            return job;
+        }
+
+        @Override
+        protected void show(PrintWriter out, Api.JobState job) {
+            out.println(job.job());
         }
     }
 }

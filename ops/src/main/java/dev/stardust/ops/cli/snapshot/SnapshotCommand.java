@@ -119,7 +119,7 @@ public final class SnapshotCommand {
         @Override
         protected Snapshot fetch(ApiClient client) {
             Snapshot made = Interruption.noting(
-                    "the snapshot continues in the background: see 'stardust job ls'",
+                    "the snapshot continues in the background: see 'stardust job ls' and 'stardust job cancel'",
                     () -> Jobs.run(
                             client,
                             Snapshots.CREATE,

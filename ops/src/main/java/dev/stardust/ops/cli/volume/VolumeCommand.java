@@ -166,7 +166,7 @@ public final class VolumeCommand {
             mixinStandardHelpOptions = true,
             description = {
                 "Change the size of a volume.",
-                "A cluster volume can only grow; its file system grows at the next mount. A volume in a"
+                "A cluster volume can only grow; its file system grows with it, also while a VM writes to it. A volume in a"
                         + " local chunk store can also shrink: data beyond the new size is lost, and added space reads"
                         + " as zeros."
             },

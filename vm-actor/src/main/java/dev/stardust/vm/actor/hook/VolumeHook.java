@@ -72,7 +72,10 @@ record VolumeHook(HostServices host) implements VmHook {
     @Override
     public void prepare(Preparation machine) throws IOException {
         for (VolumeMount volume : machine.spec.extras().volumes()) {
-            machine.disks.add(volumes().disk(volume));
+            if (StartSource.of(machine.spec).isColdBoot()) {
+volumes().growth().catchUp(volume);
+}
+machine.disks.add(volumes().disk(volume));
         }
     }
 

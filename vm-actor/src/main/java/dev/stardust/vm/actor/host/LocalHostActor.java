@@ -202,7 +202,10 @@ public final class LocalHostActor extends HostActor {
     }
 
     private Behavior<Command> onVolumeOrder(VolumeOrder m) {
-        if (router.isReady()) {
+        Optional<String> writer = m.verb() == VolumeOrder.Verb.EXTEND ? volumes.writer(m.volume()) : Optional.empty();
+        if (router.isReady() && writer.isPresent()) {
+            router.extendVolume(writer.get(), m);
+        } else if (router.isReady()) {
             volumes.perform(m);
         } else {
             m.replyTo().tell(new VolumeOrder.Done(router.stillStarting(""), null, null));

@@ -1,4 +1,5 @@
 package dev.stardust.vm.actor.host;
+import dev.stardust.vm.actor.VolumeOrder;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -243,6 +244,14 @@ final class RequestRouter {
                                 "VM " + m.vm() + " has not started on its host yet, or is being removed."
                                         + " Try again if 'stardust ps -a' still lists it")),
                 vm -> new ChangeOperations(vm).reconfigure(m));
+    }
+
+    void extendVolume(String writer, VolumeOrder m) {
+        used(writer);
+        submit(
+                writer,
+                missing -> m.replyTo().tell(new VolumeOrder.Done(missing, null, writer)),
+                vm -> new ChangeOperations(vm).extendVolume(m));
     }
 
     private void onRunAs(RunAs m) {

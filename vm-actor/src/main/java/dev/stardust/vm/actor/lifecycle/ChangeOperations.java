@@ -1,4 +1,10 @@
 package dev.stardust.vm.actor.lifecycle;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.actor.VolumeOrder;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.Optional;
+import dev.stardust.vm.hotplug.VolumeExtension;
 
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -27,6 +33,9 @@ import java.util.function.Consumer;
  */
 public record ChangeOperations(VmContext vm) {
     private static final Duration BALLOON_TIMEOUT = Duration.ofSeconds(30);
+
+    /** A guest writes a few blocks for each 128 MiB that a file system gains. */
+    private static final Duration GROWTH_TIMEOUT = Duration.ofMinutes(10);
 
     /** Returns the receiver of a result for which nothing was tried. */
     public static Consumer<VmReply> untried(Reconfigure request) {
@@ -109,6 +118,39 @@ public record ChangeOperations(VmContext vm) {
                         reply.ok() ? request.spec() : Reconfiguration.partly(request.spec(), reached),
                         Map.of(),
                         steps));
+    }
+
+    /** Enlarges a volume that the VM writes to. */
+    public void extendVolume(VolumeOrder order) {
+        Consumer<VmReply> reply = result -> order.replyTo().tell(new VolumeOrder.Done(result, null, null));
+        vm.queue.submit(new SleepOperations(vm)
+                .withGuest(
+                        Operation.lasting(OperationKind.CHANGE, reply, operation -> extend(operation, order, reply)),
+                        () -> Need.RUNNING));
+    }
+
+    private void extend(Operation operation, VolumeOrder order, Consumer<VmReply> reply) {
+        Optional<VolumeMount> mount = vm.spec().extras().volumes().stream()
+                .filter(each -> each.name().equals(order.volume()) && !each.readOnly())
+                .findFirst();
+        if (mount.isEmpty() || vm.state() != VmState.RUNNING) {
+            vm.queue.finish(operation);
+            vm.services.volumes().perform(order); // The VM has stopped or released the volume meanwhile.
+            return;
+        }
+        if (vm.services.volumes().isInSnapshotOfOther(vm.name, order.volume())) {
+            throw new ClusterException(ErrorCode.CONFLICT, VolumeLocks.busyMessage(order.volume()));
+        }
+        VolumeExtension extension = new VolumeExtension(live(GROWTH_TIMEOUT), mount.get());
+        HostDisks disks = vm.localHost().services().disks();
+        AtomicReference<String> remark = new AtomicReference<>();
+        run(
+                operation,
+                () -> disks.holding(List.of(mount.get()), () -> remark.set(extension.to((long) order.sizeMib() << 20))),
+                result -> reply.accept(
+                        result.ok()
+                                ? new VmReply(vm.name, null, remark.get())
+                                : VmReply.failed(vm.name, result.code(), "cannot resize volume " + order.volume() + ": " + result.message())));
     }
 
     /** A VM that has a balloon, or cannot get one, need not wait for other operations. */

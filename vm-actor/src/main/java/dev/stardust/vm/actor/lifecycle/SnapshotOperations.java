@@ -1,4 +1,7 @@
 package dev.stardust.vm.actor.lifecycle;
+import dev.stardust.vm.volume.HostTasks;
+import java.time.Duration;
+import dev.stardust.vm.actor.LocalVmHost;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.actor.BaseSaver;
@@ -23,7 +26,9 @@ import java.util.function.Supplier;
  * <p>Internal: not part of the supported API.
  */
 public record SnapshotOperations(VmContext vm) {
-    private BaseSaver saver() {
+    private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
+
+private BaseSaver saver() {
         return vm.services.snapshots();
     }
 
@@ -126,6 +131,7 @@ public record SnapshotOperations(VmContext vm) {
     /** The reply does not wait until the VM's disks are rebased onto the new chunks, but the operation does. */
     private void track(Operation operation, CompletionStage<Saved> saved, Consumer<Saved> reply) {
         saver().goesOn(vm.name).thenRun(() -> vm.later(() -> operation.become(OperationKind.STORE)));
+vm.after(PROGRESS_INTERVAL, () -> showProgress(operation));
         saved.whenComplete((result, failure) -> vm.later(() -> {
             operation.become(OperationKind.STORE);
             operation.hide();
@@ -133,5 +139,16 @@ public record SnapshotOperations(VmContext vm) {
             reply.accept(failure == null ? result : Saved.failed(operation.explain(failure)));
         }));
         vm.finishAfter(operation, saver().finished(vm.name), (done, failure) -> {});
+    }
+
+    private void showProgress(Operation operation) {
+        if (operation.ended().toCompletableFuture().isDone() || !(vm.services.host() instanceof LocalVmHost host)) {
+            return;
+        }
+        host.services().disks().volumes().tasks().find(HostTasks.Subject.ofVm(vm.name))
+                .filter(task -> task.totalBytes() > 0)
+                .ifPresent(task -> operation.describe(
+                        operation.kind().activity() + ", " + 100 * task.doneBytes() / task.totalBytes() + "%"));
+        vm.after(PROGRESS_INTERVAL, () -> showProgress(operation));
     }
 }

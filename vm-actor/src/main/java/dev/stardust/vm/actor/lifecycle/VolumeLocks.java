@@ -1,4 +1,5 @@
 package dev.stardust.vm.actor.lifecycle;
+import java.util.Optional;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -71,7 +72,7 @@ public final class VolumeLocks {
                 .orElseGet(() -> VolumeUse.conflict(vm, wanted, uses()));
     }
 
-    private static String busyMessage(String volume) {
+    static String busyMessage(String volume) {
         return "volume " + volume + " is being copied or changed. Try again when that has finished";
     }
 
@@ -176,6 +177,16 @@ public final class VolumeLocks {
 
     private static void refuse(VolumeOrder order, String why, String vm) {
         order.replyTo().tell(new VolumeOrder.Done(VmReply.failed("", ErrorCode.CONFLICT, why), null, vm));
+    }
+
+    /** Returns whether a snapshot of another VM, which has stopped since, still reads a volume. */
+    synchronized boolean isInSnapshotOfOther(String vm, String volume) {
+        return VolumeUse.users(volume, snapshots).stream().anyMatch(other -> !other.equals(vm));
+    }
+
+    /** Returns the running VM that writes to a volume. */
+    public synchronized Optional<String> writer(String volume) {
+        return Optional.ofNullable(user(volume, true));
     }
 
     /** Returns a running VM that uses the volume (or writes to it, if {@code writing}), or null. */

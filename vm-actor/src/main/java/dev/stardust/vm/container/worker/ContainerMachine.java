@@ -151,6 +151,11 @@ public final class ContainerMachine implements Machine, MountedDisks, ChildProce
     }
 
     @Override
+    public void grow(String serial, long sizeBytes) {
+        shim.grow(spec.disks().stream().map(MachineSpec.Disk::serial).toList().indexOf(serial), sizeBytes);
+    }
+
+    @Override
     public CompletionStage<Void> pressPowerButton() {
         return call(Request.POWER_BUTTON).thenApply(done -> null);
     }

@@ -1,4 +1,6 @@
 package dev.stardust.vm.container.worker;
+import java.nio.ByteOrder;
+import java.util.Arrays;
 
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.libc.Libc;
@@ -33,7 +35,8 @@ final class ShimConnection implements AutoCloseable {
         THAW('t'),
         POWER_BUTTON('b'),
         STATISTICS('s'),
-        KILL('k');
+        GROW('g'),
+KILL('k');
 
         private final byte code;
 
@@ -46,7 +49,7 @@ final class ShimConnection implements AutoCloseable {
     private final ConsoleBackend console;
     private final CompletableFuture<Optional<Integer>> exit = new CompletableFuture<>();
     private final BlockingQueue<String> responses = new LinkedBlockingQueue<>();
-    private final ByteBuffer request = ByteBuffer.allocateDirect(1);
+    private final ByteBuffer request = ByteBuffer.allocateDirect(1 + 2 * Long.BYTES).order(ByteOrder.nativeOrder());
     private volatile long pid;
 
     // Guarded by request.
@@ -137,16 +140,24 @@ final class ShimConnection implements AutoCloseable {
         }
     }
 
-    private boolean send(Request what) {
+    private boolean send(Request what, long... arguments) {
         synchronized (request) {
-            return control != null && control.send(Libc.address(request.put(0, what.code)), 1) == 1;
+            request.clear().put(what.code);
+            Arrays.stream(arguments).forEach(request::putLong);
+            int length = request.position();
+            return control != null && control.send(Libc.address(request.clear()), length) == length;
         }
     }
 
+    /** Grows the loop device and the file system of a disk, given its position among the container's disks. */
+    void grow(int disk, long sizeBytes) {
+        call(Request.GROW, disk, sizeBytes);
+    }
+
     /** Sends a request and waits for the response. */
-    synchronized String call(Request what) {
+    synchronized String call(Request what, long... arguments) {
         try {
-            String response = send(what) ? responses.take() : "error the container is not running";
+            String response = send(what, arguments) ? responses.take() : "error the container is not running";
             if (!response.startsWith("ok ")) {
                 throw new MachineException("the container's " + what + " request failed: " + argument(response));
             }

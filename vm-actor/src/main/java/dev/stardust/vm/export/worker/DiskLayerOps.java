@@ -1,4 +1,5 @@
 package dev.stardust.vm.export.worker;
+import dev.stardust.vm.disk.MountedDisks;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -37,25 +38,22 @@ final class DiskLayerOps {
     }
 
     static Map<String, WorkerOp> ops() {
-        return Map.of(
-                DiskOps.PREPARE,
-                all((disk, none) -> disk.prepareFreeze()),
-                DiskOps.FLUSH,
-                all((disk, none) -> disk.flush()),
-                DiskOps.DEDUP_SELECT,
-                (args, vm, events) -> select(WorkerCodec.fromTree(args, DiskOps.Select.class), vm),
-                DiskOps.DEDUP_COMMIT,
-                (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm),
-                DiskOps.ENCRYPT,
-                (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm)),
-                DiskSharingOp.NAME,
-                (args, vm, events) -> DiskSharingHandler.handle(args, vm),
-                DiskOps.GROW,
-                one((disk, none) -> disk.grow()),
-                DiskOps.REBASE,
-                one(DiskLayerOps::rebase),
-                DiskOps.THAW,
-                one(MachineDisk::thaw));
+        return Map.ofEntries(
+                op(DiskOps.PREPARE, all((disk, none) -> disk.prepareFreeze())),
+                op(DiskOps.FLUSH, all((disk, none) -> disk.flush())),
+                op(DiskOps.DEDUP_SELECT, (args, vm, events) -> select(WorkerCodec.fromTree(args, DiskOps.Select.class), vm)),
+                op(DiskOps.DEDUP_COMMIT, (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm)),
+                op(DiskOps.ENCRYPT, (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm))),
+                op(DiskSharingOp.NAME, (args, vm, events) -> DiskSharingHandler.handle(args, vm)),
+                op(DiskOps.GROW, one((disk, none) -> disk.grow())),
+                op(DiskOps.EXTEND, growth((request, vm) -> named(vm, request.serial()).extend(request.sizeBytes()))),
+                op(DiskOps.GROW_MOUNT, growth((request, vm) -> ((MountedDisks) vm.machine()).grow(request.serial(), request.sizeBytes()))),
+                op(DiskOps.REBASE, one(DiskLayerOps::rebase)),
+                op(DiskOps.THAW, one(MachineDisk::thaw)));
+    }
+
+    private static Map.Entry<String, WorkerOp> op(String name, WorkerOp op) {
+        return Map.entry(name, op);
     }
 
     /** The VM's next snapshot waits for the reply, so the space is freed afterwards. */
@@ -86,17 +84,37 @@ final class DiskLayerOps {
     private static CompletableFuture<JsonNode> deduplicate(HostedMachine vm, String serial, DedupStep step) {
         return CompletableFuture.supplyAsync(() -> {
             try {
-                List<MachineDisk> disks = writable(vm);
-                for (int i = 0; i < disks.size(); i++) {
-                    if (disks.get(i) != null
-                            && vm.spec().disks().get(i).serial().equals(serial)) {
-                        return WorkerCodec.toTree(step.on(disks.get(i).deduplication()));
-                    }
-                }
-                throw new IOException("it is not attached");
-            } catch (IOException e) {
+                return WorkerCodec.toTree(step.on(named(vm, serial).deduplication()));
+} catch (IOException e) {
                 throw WorkerException.of("cannot deduplicate disk " + serial + " of VM " + vm.name(), e);
             }
+        });
+    }
+
+    private static MachineDisk named(HostedMachine vm, String serial) throws IOException {
+        List<MachineDisk> disks = writable(vm);
+        for (int i = 0; i < disks.size(); i++) {
+            if (disks.get(i) != null && vm.spec().disks().get(i).serial().equals(serial)) {
+                return disks.get(i);
+            }
+        }
+        throw new IOException("it is not attached");
+    }
+
+    @FunctionalInterface
+    private interface GrowthStep {
+        void run(DiskOps.Extend request, HostedMachine vm) throws IOException;
+    }
+
+    private static WorkerOp growth(GrowthStep step) {
+        return (args, vm, events) -> CompletableFuture.supplyAsync(() -> {
+            DiskOps.Extend request = WorkerCodec.fromTree(args, DiskOps.Extend.class);
+            try {
+                step.run(request, vm);
+            } catch (IOException e) {
+                throw WorkerException.of("cannot grow disk " + request.serial() + " of VM " + vm.name(), e);
+            }
+            return (JsonNode) JsonNodeFactory.instance.objectNode();
         });
     }
 

@@ -1,4 +1,6 @@
 package dev.stardust.vm.mirror.host;
+import dev.stardust.chunk.volume.DiskExtension;
+import dev.stardust.cluster.background.BlockingTasks;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -148,7 +150,25 @@ record CopyFiles(Path data, ChunkNode chunks, DiskArrivals arrivals) {
 
     /** Moves a copy onto another manifest, which may be larger, and keeps its content. */
     void rebase(CopyPaths paths, ChunkId origin) throws IOException {
-        DiskRebase.onto(paths.layers(), origin, chunks.tier(), arrivals.maps());
+        grow(paths, () -> DiskRebase.onto(paths.layers(), origin, chunks.tier(), arrivals.maps()));
+    }
+
+    /** Adds zeros at the end of a copy. */
+    void extend(CopyPaths paths, long sizeBytes) throws IOException {
+        DiskExtension extension = new DiskExtension(chunks.tier(), arrivals.maps());
+        grow(paths, () -> {
+            extension.stage(paths.layers(), sizeBytes);
+            extension.apply(paths.layers(), sizeBytes);
+        });
+    }
+
+    private void grow(CopyPaths paths, BlockingTasks.Step step) throws IOException {
+        int formerRegions = RegionLayout.STANDARD.regions(sizeBytes(paths));
+        WriterLease lease = chunks.store().lease();
+        try (lease) {
+            step.run();
+        }
+        DirtyRegionFile.extend(paths.dirtyRegions(), formerRegions, RegionLayout.STANDARD.regions(sizeBytes(paths)));
         loadChunks(paths);
     }
 

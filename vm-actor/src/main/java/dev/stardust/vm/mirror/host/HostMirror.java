@@ -138,7 +138,11 @@ final class HostMirror {
         role.traffic.follow(transfer);
     }
 
-    void usedBy(String vm) {
+    long progress() {
+return progress.get();
+}
+
+void usedBy(String vm) {
         role.writer = vm;
     }
 

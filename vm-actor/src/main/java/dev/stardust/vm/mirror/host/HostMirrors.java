@@ -171,6 +171,11 @@ public final class HostMirrors implements AutoCloseable {
         mirror(name).usedBy(vm);
     }
 
+    /** Returns a number that grows while data arrives for this host's copy. A flush does not count. */
+    public synchronized long progress(String name) {
+        return mirrors.containsKey(name) ? mirrors.get(name).progress() : 0;
+    }
+
     /** Whether new mirrors may be created. */
     public boolean areEnabled() {
         return started && Mirrors.areEnabled(context.catalog().now());

@@ -48,16 +48,18 @@ final class StandbyPreparation {
         CopyFiles.identify(paths, hello.copy());
     }
 
-    /** A VM's disk must have the manifest of its spec. A volume may have any, and keeps its size. */
+    /** A VM's disk must have the manifest of its spec. A volume may have any. */
     void adapt(Hello hello, OwnCopies.Found copy) throws IOException {
         long sizeBytes = CopyFiles.sizeBytes(copy.paths());
         boolean ofVm = DiskReplicas.parse(name).isPresent();
-        if (ofVm ? sizeBytes > hello.sizeBytes() : sizeBytes != hello.sizeBytes()) {
+        if (sizeBytes > hello.sizeBytes()) {
             context.records().store(copy.record().failed());
-            throw new IOException("its copy has another size");
+            throw new IOException("its copy is larger");
         }
         if (ofVm && !SharedMaps.rootOf(copy.paths().extents()).hex().equals(hello.origin())) {
             context.files().rebase(copy.paths(), fetchedOrigin(hello));
+        } else if (sizeBytes < hello.sizeBytes()) {
+            context.files().extend(copy.paths(), hello.sizeBytes());
         }
     }
 

@@ -1,4 +1,5 @@
-package dev.stardust.vm.snapshot;
+package dev.stardust.vm.volume;
+import dev.stardust.cluster.background.TaskProgress;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSink;
@@ -6,18 +7,25 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A chunk sink that counts how many new bytes the wrapped sink has stored. */
-final class CountingSink implements ChunkSink {
+/**
+ * A chunk sink that counts how many new bytes the wrapped sink has stored, and reports all bytes as progress.
+ * Internal: not part of the supported API.
+ */
+public final class CountingSink implements ChunkSink {
     private final ChunkSink sink;
     private final AtomicLong storedBytes = new AtomicLong();
 
-    CountingSink(ChunkSink sink) {
+    private final TaskProgress progress;
+
+public CountingSink(ChunkSink sink, TaskProgress progress) {
+this.progress = progress;
         this.sink = sink;
     }
 
     @Override
     public int put(ChunkId id, ByteBuffer raw) throws IOException {
-        int grown = sink.put(id, raw);
+        progress.advance(raw.remaining());
+int grown = sink.put(id, raw);
         storedBytes.addAndGet(grown);
         return grown;
     }
@@ -27,7 +35,7 @@ final class CountingSink implements ChunkSink {
         sink.sync();
     }
 
-    long storedBytes() {
+    public long storedBytes() {
         return storedBytes.get();
     }
 }

@@ -1,0 +1,63 @@
+package dev.stardust.vm.actor;
+import org.apache.pekko.actor.typed.ActorRef;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.background.Watchdog;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.background.Background;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import dev.stardust.vm.catalog.HostEntry;
+import java.time.Duration;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.volume.HostTasks.Subject;
+
+/**
+ * Sends a host the requests whose time grows with the size of a VM or a volume.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public record LongRequests(HostDesk desk, Picture picture, String host, Subject subject) {
+    private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
+
+    /** Pekko keeps a request for this long if its response is lost. */
+    private static final Duration MAX_TIME = Duration.ofDays(7);
+
+    /** Returns whether the host's version has a {@link ProgressMeter}. */
+    public boolean reportsProgress() {
+        return picture.find(Kind.HOSTS, host)
+                .filter(entry -> entry.level() >= HostEntry.SIZES_LEVEL)
+                .isPresent();
+    }
+
+    /**
+     * Sends a request that fails once the host has reported no progress for {@code limit}. An older host must respond
+     * within that time.
+     *
+     * @param what the activity for error messages, such as "starting VM web"
+     */
+    public <R> CompletionStage<R> ask(Duration limit, String what, Function<ActorRef<R>, HostActor.Command> message) {
+        if (!reportsProgress()) {
+            return desk.ask(host, limit, what, message);
+        }
+        return Watchdog.watch(
+                Background.shared(),
+                desk.ask(host, MAX_TIME, what, message),
+                limit,
+                () -> query(false).thenApply(ProgressMeter.Report::activity),
+() -> new ClusterException(
+                        ErrorCode.TIMEOUT,
+                        "host " + picture.hostName(host) + " has reported no progress for " + limit.toSeconds()
+                                + " s (see 'stardust node ls' and the node's log): " + what));
+    }
+
+    /** Asks for the progress. Only a host that {@link #reportsProgress} responds. */
+    public CompletionStage<ProgressMeter.Report> query(boolean cancel) {
+        return desk.hosts()
+                .<ProgressMeter.Query, ProgressMeter.Report>ask(
+                        host,
+                        ProgressMeter.NAME, QUERY_TIMEOUT,
+                        "reading the progress of " + subject.name(),
+                        replyTo -> new ProgressMeter.Query(subject, cancel, replyTo));
+    }
+}

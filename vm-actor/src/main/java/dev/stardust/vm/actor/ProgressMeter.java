@@ -1,0 +1,73 @@
+package dev.stardust.vm.actor;
+import org.apache.pekko.actor.typed.ActorRef;
+import java.io.IOException;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import dev.stardust.vm.catalog.Mirrors;
+import org.apache.pekko.actor.typed.Behavior;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.cluster.background.TaskProgress;
+import java.util.Optional;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.vm.volume.LayerSealer;
+import java.io.UncheckedIOException;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.volume.HostTasks.Subject;
+
+/**
+ * Reports whether this host's work on a VM or a volume advances, and cancels the storing of its data.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public record ProgressMeter(HostServices host) {
+    /** The actor's name. */
+    public static final String NAME = "progress";
+
+    /** Requests a {@link Report}, and first cancels the subject's task if {@code cancel} is set. */
+    public record Query(Subject subject, boolean cancel, ActorRef<Report> replyTo) implements ClusterMessage {}
+
+    /**
+     * The bytes of the subject's task, which are 0 if it has none.
+     *
+     * @param activity a number that changes with any progress, also of steps that have no total
+     */
+    public record Report(long doneBytes, long totalBytes, long activity) implements ClusterMessage {}
+
+    public Behavior<Query> behavior() {
+        return Behaviors.receiveMessage(query -> {
+            Background.shared().run("progress", () -> query.replyTo().tell(report(query)));
+            return Behaviors.same();
+        });
+    }
+
+    private Report report(Query query) {
+        Subject subject = query.subject();
+        TaskProgress task = host.disks().volumes().tasks().find(subject).orElseGet(TaskProgress::new);
+        if (query.cancel()) {
+            task.cancel();
+        }
+        long activity = subject.volume() ? ofMirror(subject.name()) : ofVm(subject.name());
+        return new Report(task.doneBytes(), task.totalBytes(), task.doneBytes() + activity);
+    }
+
+    private long ofMirror(String name) {
+        return host.mirrors().map(all -> all.progress(name)).orElse(0L);
+    }
+
+    /** A start may first need copies of the VM's disks, and its saved memory. */
+    private long ofVm(String name) {
+        long activity = host.workers().machine(name).map(RemoteMachine::progress).orElse(0L);
+        try {
+            Optional<ResolvedSpec> spec = host.records().spec(name);
+            if (spec.isPresent()) {
+                activity += Mirrors.namesOf(spec.get()).stream().mapToLong(this::ofMirror).sum();
+                activity += SavedState.of(spec.get()).isEmpty() ? 0 : LayerSealer.dataBytes(DataLayout.bases(host.data()));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return activity;
+    }
+}

@@ -1,0 +1,39 @@
+package dev.stardust.vm.hotplug;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.worker.HotplugOps;
+import dev.stardust.vm.disk.DiskOps;
+import java.util.Map;
+import java.io.IOException;
+
+/** Enlarges a volume and its file system while a guest writes to it. Internal: not part of the supported API. */
+public record VolumeExtension(LiveVm vm, VolumeMount volume) {
+    /** Returns why the file system has not grown with the volume, or an empty string. Blocks. */
+    public String to(long sizeBytes) throws IOException {
+        if (volume.replicated() != null
+                && vm.host.mirrors().filter(all -> all.isMirrored(volume.name())).isEmpty()) {
+            throw new IOException("it still has the replicas of an older Stardust version. Restart VM "
+                    + vm.spec().name() + " first");
+        }
+        long actualBytes = vm.host.disks().volumes().growth().extend(volume, sizeBytes, vm.machine());
+        try {
+            return growFileSystem(actualBytes);
+        } catch (RuntimeException e) {
+            return Causes.text(e);
+        }
+    }
+
+    private String growFileSystem(long sizeBytes) {
+        String serial = volume.serial();
+        if (vm.spec().hypervisor() == Hypervisor.CONTAINER) {
+            LiveVm.await(vm.machine().request(DiskOps.GROW_MOUNT, new DiskOps.Extend(serial, sizeBytes), vm.timeout));
+            return "";
+        }
+        if (vm.hardware() == null) {
+            return "the VM has booted without hotplug";
+        }
+        LiveVm.request(vm.machine(), HotplugOps.DISK_GREW, Map.of("serial", serial), vm.timeout);
+        return vm.inGuest(guest -> guest.growDisk(serial, sizeBytes));
+    }
+}

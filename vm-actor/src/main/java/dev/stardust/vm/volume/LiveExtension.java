@@ -1,0 +1,37 @@
+package dev.stardust.vm.volume;
+import java.util.concurrent.CompletionException;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.cluster.protocol.Causes;
+import java.time.Duration;
+import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.chunk.volume.DiskExtension;
+import java.io.IOException;
+
+/** Asks a worker to apply a staged {@link DiskExtension}. Internal: not part of the supported API. */
+public final class LiveExtension {
+
+    private LiveExtension() {}
+
+    /** Returns false if the worker is of an older version. Blocks. */
+    public static boolean apply(RemoteMachine machine, String serial, DiskLayers disk, long sizeBytes) throws IOException {
+        try {
+            machine.requestLong(DiskOps.EXTEND, new DiskOps.Extend(serial, sizeBytes))
+                    .toCompletableFuture()
+                    .join();
+        } catch (CompletionException e) {
+            WorkerException.Code code = Causes.of(e) instanceof WorkerException failure ? failure.code() : null;
+            // Without a response, the worker may still commit the staged maps.
+            if (code != WorkerException.Code.TIMEOUT && code != WorkerException.Code.LOST) {
+                DiskExtension.settle(disk, sizeBytes);
+            }
+            if (code == WorkerException.Code.UNKNOWN_OP) {
+                return false;
+            }
+            throw new IOException(Causes.text(e), e);
+        }
+        DiskExtension.settle(disk, sizeBytes);
+        return true;
+    }
+}
