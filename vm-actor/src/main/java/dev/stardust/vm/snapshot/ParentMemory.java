@@ -16,9 +16,11 @@ import org.slf4j.LoggerFactory;
 /**
  * The saved memory whose chunks an incremental snapshot reuses. The new manifest does not refer to the parent's.
  *
+ * <p>Internal: not part of the supported API.
+ *
  * @param maxPages how many single pages the snapshot may store
  */
-record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
+public record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
     private static final Logger LOG = LoggerFactory.getLogger(ParentMemory.class);
     private static final long WINDOW_BYTES = (long) PageRuns.WINDOW_PAGES * PageRuns.PAGE_BYTES;
 
@@ -69,7 +71,7 @@ record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
      * @param windows the windows whose content is replaced by {@code runs}
      * @param pages single pages outside those windows
      */
-    PatchedManifest patched(BitSet windows, Manifest runs, Manifest pages) {
+    public PatchedManifest patched(BitSet windows, Manifest runs, Manifest pages) {
         Manifest extents = merged(manifest.extents(), windows, runs);
         Manifest patches = merged(manifest.patches(), windows, pages);
         Manifest.Builder all = Manifest.builder(extents.sizeBytes());

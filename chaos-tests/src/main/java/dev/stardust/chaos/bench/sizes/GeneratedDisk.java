@@ -1,4 +1,17 @@
 package dev.stardust.chaos.bench.sizes;
+import dev.stardust.chunk.volume.DiskChunks;
+import dev.stardust.vm.mirror.DirtyRegionFile;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskSeed;
+import dev.stardust.vm.mirror.RegionLayout;
+import java.util.Map;
+import dev.stardust.vm.mirror.CopyPaths;
+import dev.stardust.chunk.volume.DiskExtension;
+import dev.stardust.vm.mirror.DiskCopy;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
+import dev.stardust.chunk.volume.DirtyBlocks;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -28,7 +41,7 @@ import java.util.Random;
 
 /**
  * Takes one generated disk through the steps of a host, in a JVM of its own. Its extents repeat a few chunks in a random
- * order, so its manifest and its maps have their real size. Prints each step's name, seconds and peak heap in MiB.
+ * order, so its manifest and its maps have their real size. 
  */
 final class GeneratedDisk {
     /** The average size of a chunk of real data. */
@@ -42,14 +55,13 @@ final class GeneratedDisk {
     private final ChunkStore store;
     private final SegmentReader segments;
     private final long dataBytes;
-    private final Roots roots = new Roots();
+    private final Map<Long, byte[]> changes = new HashMap<>();
+private final Roots roots = new Roots();
     private SharedMaps maps;
     private ChunkId root;
     private MachineDisk disk;
 
-    private interface Step {
-        void run() throws IOException;
-    }
+    
 
     private GeneratedDisk(Path folder, ChunkStore store, SegmentReader segments, long dataBytes) {
         this.folder = folder;
@@ -59,7 +71,7 @@ final class GeneratedDisk {
         maps = new SharedMaps(store);
     }
 
-    /** The arguments are an empty directory, and the GiB of data. The disk is eight times as large. */
+    /** The arguments are an empty directory, and the GiB of data. The disk grows to eight times that. */
     public static void main(String[] args) throws IOException {
         Path folder = Path.of(args[0]);
         ScratchFile.createIn(folder);
@@ -70,33 +82,25 @@ final class GeneratedDisk {
     }
 
     private void run() throws IOException {
-        measure("store the first manifest", this::generate);
-        measure("first start", () -> disk = start("disk"));
+        Steps.measure("store the first manifest", this::generate);
+        Steps.measure("first start", () -> disk = start("disk"));
         change();
-        measure("later snapshot", this::snapshot);
+        Steps.measure("growth to twice the size", this::grow);
+        Steps.measure("later snapshot", this::snapshot);
         change();
-        measure("deduplication pass", this::deduplicate);
-        measure("clone and start", () -> start("clone").close());
+        Steps.measure("deduplication pass", this::deduplicate);
+        Steps.measure("clone and start", () -> start("clone").close());
+        change();
+        Steps.measure("move to a host that has the chunks", this::migrate);
+        Steps.measure("new standby on a host that has the chunks", this::replicate);
         maps = new SharedMaps(store);
-        measure("start after a restart of the node", () -> start("restarted").close());
-        measure("garbage collection", this::collect);
+        Steps.measure("start after a restart of the node", () -> start("restarted").close());
+        Steps.measure("garbage collection", this::collect);
         readBack(disk);
         disk.close();
     }
 
-    private static void measure(String name, Step step) throws IOException {
-        System.gc();
-        var pools = ManagementFactory.getMemoryPoolMXBeans().stream()
-                .filter(pool -> pool.getType() == MemoryType.HEAP)
-                .toList();
-        pools.forEach(pool -> pool.resetPeakUsage());
-        long beganNs = System.nanoTime();
-        step.run();
-        double seconds = (System.nanoTime() - beganNs) / 1e9;
-        long peakBytes =
-                pools.stream().mapToLong(pool -> pool.getPeakUsage().getUsed()).sum();
-        System.out.printf(Locale.ROOT, "%s\t%.2f\t%d%n", name, seconds, peakBytes >> 20);
-    }
+
 
     private void generate() throws IOException {
         List<ChunkId> chunks = new ArrayList<>();
@@ -105,7 +109,7 @@ final class GeneratedDisk {
             random.nextBytes(content);
             chunks.add(store.put(ByteBuffer.wrap(content)));
         }
-        Manifest.Builder manifest = Manifest.builder(8 * dataBytes);
+        Manifest.Builder manifest = Manifest.builder(4 * dataBytes);
         for (long at = 0; at < dataBytes; at += CHUNK_BYTES) {
             manifest.add(at, CHUNK_BYTES, chunks.get(random.nextInt(CHUNKS)));
         }
@@ -144,9 +148,76 @@ final class GeneratedDisk {
         for (int i = 0; i < CHANGED_MIB; i++) {
             random.nextBytes(content);
             buffer.buffer().put(0, content);
-            disk.write(random.nextLong(dataBytes >> 20) << 20, buffer.address(), content.length);
+            long offset = random.nextLong(dataBytes >> 20) << 20;
+disk.write(offset, buffer.address(), content.length);
+changes.put(offset, content.clone());
         }
         disk.flush();
+    }
+
+    private void grow() throws IOException {
+        new DiskExtension(store, maps).stage(layers("disk"), 8 * dataBytes);
+        disk.extend(8 * dataBytes);
+        DiskExtension.settle(layers("disk"), 8 * dataBytes);
+        roots.manifest(SharedMaps.rootOf(layers("disk").extents()).hex(), "the larger manifest");
+    }
+
+    /** Creates a disk with the original manifest, as the target of a move and a standby do first. */
+    private DiskLayers unwritten(String name) throws IOException {
+        ChunkId origin = SharedMaps.rootOf(layers("disk").extents());
+        maps.link(layers(name).extents(), ManifestStore.read(origin, store), origin);
+        return layers(name);
+    }
+
+    private MachineDisk open(DiskLayers files) throws IOException {
+        return MachineDisk.open(files, MachineDisk.Ground.of(store), MachineDisk.Use.WRITE);
+    }
+
+    private void migrate() throws IOException {
+        DiskChunks chunks = disk.transfer().chunks();
+        try (MachineDisk target = open(new DiskSeed(maps, store).addChunks(unwritten("moved"), chunks))) {
+            NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
+            DirtyBlocks blocks = disk.transfer().blocksBeyond(chunks);
+            for (long number = blocks.next(0); number < blocks.size(); number = blocks.next(number + 1)) {
+                disk.readBlock(number, block.address());
+                target.writeBlock(number, block.address());
+            }
+            requireChanges(target);
+        }
+    }
+
+    private void replicate() throws IOException {
+        try (MachineDisk target = open(unwritten("standby"));
+                DiskCopy primary = copyOf("disk", disk);
+                DiskCopy standby = copyOf("standby", target)) {
+            standby.relateTo(ChunkId.ofHex(primary.origin()), store);
+            BitSet regions = primary.writtenRegions();
+            regions.or(standby.writtenRegions());
+            long regionBytes = primary.layout().regionBytes();
+            for (int region : regions.stream().toArray()) {
+                if (!Arrays.equals(primary.digests(region), standby.digests(region))) {
+                    standby.repair(region * regionBytes, primary.read(region * regionBytes, (int) regionBytes));
+                }
+            }
+            standby.sync();
+            requireChanges(target);
+        }
+    }
+
+    private DiskCopy copyOf(String name, MachineDisk open) throws IOException {
+        CopyPaths paths = new CopyPaths(layers(name).extents(), layers(name).delta());
+        DirtyRegionFile.create(paths.dirtyRegions(), "0".repeat(32), RegionLayout.STANDARD.regions(open.sizeBytes()));
+        return new DiskCopy(paths, open);
+    }
+
+    private void requireChanges(MachineDisk copy) throws IOException {
+        NativeBuffer buffer = new NativeBuffer(1 << 20);
+        for (Map.Entry<Long, byte[]> change : changes.entrySet()) {
+            copy.read(change.getKey(), buffer.address(), buffer.capacity());
+            if (buffer.buffer().mismatch(ByteBuffer.wrap(change.getValue())) >= 0) {
+                throw new IOException("the copy lacks the change at byte " + change.getKey());
+            }
+        }
     }
 
     private void snapshot() throws IOException {

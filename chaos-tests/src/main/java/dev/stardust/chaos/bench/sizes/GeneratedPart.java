@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Measures the metadata of a generated disk, in a JVM with the limits of a node. */
+/** Measures a generated disk, chunk store and saved memory, each in a JVM with the limits of a node. */
 final class GeneratedPart {
     private static final int TIMEOUT_S = 3_600;
 
@@ -23,27 +23,33 @@ final class GeneratedPart {
 
     static void measure(int gib, Report report) throws IOException {
         report.add("## Generated data")
-                .add(
-                        "The disk is generated: its extents of %d KiB repeat %d random chunks. Each change writes %d MiB, in as many places."
-                                .formatted(
-                                        GeneratedDisk.CHUNK_BYTES >> 10,
-                                        GeneratedDisk.CHUNKS,
-                                        GeneratedDisk.CHANGED_MIB));
-        List<String[]> small = run(gib / 10);
-        List<String[]> large = run(gib);
-        ReportTable table = new ReportTable(
-                "step",
-                gib / 10 + " GiB, s",
-                gib + " GiB, s",
-                gib / 10 + " GiB, peak heap in MiB",
-                gib + " GiB, peak heap in MiB");
-        for (int i = 0; i < small.size(); i++) {
-            table.row(small.get(i)[0], small.get(i)[1], large.get(i)[1], small.get(i)[2], large.get(i)[2]);
-        }
-        report.add(table);
+                .add(("One JVM runs the real classes without a network, with the heap limit of a node on a host with"
+                                + " 64 GiB. Memory is the process's peak without mapped files. A change has %d MiB.")
+                        .formatted(GeneratedDisk.CHANGED_MIB))
+                .add("A disk whose extents of %d KiB repeat %d random chunks. It has eight times the size of its data."
+                        .formatted(GeneratedDisk.CHUNK_BYTES >> 10, GeneratedDisk.CHUNKS))
+                .add(table(GeneratedDisk.class, gib))
+                .add("Saved memory whose windows of 64 KiB repeat as many chunks.")
+                .add(table(GeneratedMemory.class, Math.max(10, gib / 4)))
+                .add("A chunk store with one distinct chunk of %d bytes for each %d KiB, and a bucket in a directory."
+                        .formatted(GeneratedStore.CHUNK_BYTES, GeneratedDisk.CHUNK_BYTES >> 10))
+                .add(table(GeneratedStore.class, 2 * gib));
     }
 
-    private static List<String[]> run(int dataGib) throws IOException {
+    private static ReportTable table(Class<?> subject, int gib) throws IOException {
+        List<String[]> small = run(subject, gib / 10);
+        List<String[]> large = run(subject, gib);
+        ReportTable table = new ReportTable(
+                "step", gib / 10 + " GiB, s", "heap, MiB", "memory, MiB", gib + " GiB, s", "heap, MiB", "memory, MiB");
+        for (int i = 0; i < small.size(); i++) {
+            String[] one = small.get(i);
+            String[] ten = large.get(i);
+            table.row(one[0], one[1], one[2], one[3], ten[1], ten[2], ten[3]);
+        }
+        return table;
+    }
+
+    private static List<String[]> run(Class<?> subject, int dataGib) throws IOException {
         // The temporary directory may be in memory.
         try (TemporaryDirectory work =
                 TemporaryDirectory.in(Files.createDirectories(Report.home().resolve("target")), "sizes-")) {
@@ -54,13 +60,13 @@ final class GeneratedPart {
             command.addAll(List.of(
                     "-cp",
                     System.getProperty("java.class.path"),
-                    GeneratedDisk.class.getName(),
+                    subject.getName(),
                     work.path().toString(),
                     Integer.toString(dataGib)));
             return External.run(TIMEOUT_S, command)
                     .lines()
                     .map(line -> line.split("\t"))
-                    .filter(fields -> fields.length == 3)
+                    .filter(fields -> fields.length == Steps.FIELDS)
                     .toList();
         }
     }

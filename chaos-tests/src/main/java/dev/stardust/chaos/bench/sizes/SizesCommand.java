@@ -39,7 +39,7 @@ public final class SizesCommand implements Callable<Integer>, Need.Declared {
             names = "--gib",
             paramLabel = "N",
             description =
-                    "Generate N GiB of data in a disk of eight times that size, and a tenth of both (default: 1024).")
+                    "Generate N GiB of data in a disk of eight times that size, twice as many chunks, a quarter as much memory, and a tenth of each (default: 1024).")
     private int gib = MAX_GIB;
 
     @Override
