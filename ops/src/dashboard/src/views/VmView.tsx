@@ -25,11 +25,14 @@ function pairs(map: Record<string, string> | undefined): string | undefined {
 }
 
 function Settings({ vm }: { vm: Schemas["VmsDetails"] }) {
+  const fileSystems = useData("file-systems", () => get("/usage/file-systems")).value;
+  const root = fileSystems?.find(({ kind, name }) => kind === "root-disk" && name === vm.name);
   return (
     <Facts
       rows={[
         ["Image", lines(vm.disks?.map((disk) => disk.image ?? "a removed image or a snapshot"))],
         ["Size", `${count(vm.cpus, "vCPU")}, ${mib(vm.memoryMib)}`],
+        ["Root disk", root && `${root.usedPercent}% of ${bytes(root.sizeBytes)} used`],
         ["Runtime", vm.hypervisor],
         ["Kernel", vm.kernel],
         ["Command", vm.command && <code>{vm.command}</code>],

@@ -9,6 +9,7 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumMap;
@@ -24,7 +25,8 @@ enum NodeResource {
     HEAP("heap after collection, MiB", 15, 12),
     THREADS("threads", 10, 15),
     DESCRIPTORS("file descriptors", 10, 15),
-    MOUNTS("mounts", 0, 0),
+    /** Under load, each host that runs one of the containers has its own devices for the image's layers. */
+    MOUNTS("mounts and loop devices", 25, 0),
     STATE("cluster state, KiB", 10, 8),
     DISK("disk use without logs, MiB", 10, 48);
 
@@ -74,13 +76,41 @@ enum NodeResource {
             case HEAP -> liveHeapBytes(pid) >> 20;
             case THREADS -> entries(proc.resolve("task"));
             case DESCRIPTORS -> entries(proc.resolve("fd"));
-            case MOUNTS ->
-                Files.readAllLines(proc.resolve("mountinfo")).stream()
-                        .filter(mount -> mount.contains(node.data() + "/"))
-                        .count();
+            case MOUNTS -> mounts(proc, node) + loopDevices(node);
             case STATE -> stateBytes(cluster, node) >> 10;
             case DISK -> diskBytes(node) >> 20;
         };
+    }
+
+    /** A container's mounts are in the namespace of its shim, whose arguments name the node's directory. */
+    private static long mounts(Path proc, Member node) {
+        String data = node.data() + "/";
+        long own = count(proc.resolve("mountinfo"), data);
+        return own
+                + ProcessHandle.allProcesses()
+                        .map(process -> Path.of("/proc/" + process.pid()))
+                        .filter(process -> count(process.resolve("comm"), "stardust-shim") > 0
+                                && count(process.resolve("cmdline"), data) > 0)
+                        .mapToLong(shim -> count(shim.resolve("mountinfo"), " /run/"))
+                        .sum();
+    }
+
+    private static long loopDevices(Member node) throws IOException {
+        try (Stream<Path> devices = Files.list(Path.of("/sys/block"))) {
+            return devices.mapToLong(device -> count(device.resolve("loop/backing_file"), node.data() + "/"))
+                    .sum();
+        }
+    }
+
+    /** Counts the lines that contain a text. A file that is gone has none. */
+    private static long count(Path file, String text) {
+        try {
+            return Files.readAllLines(file, StandardCharsets.ISO_8859_1).stream()
+                    .filter(line -> line.contains(text))
+                    .count();
+        } catch (IOException gone) {
+            return 0;
+        }
     }
 
     /** A class histogram starts with a full collection. */

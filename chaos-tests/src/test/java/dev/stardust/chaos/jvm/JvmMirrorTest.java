@@ -1,5 +1,4 @@
 package dev.stardust.chaos.jvm;
-import dev.stardust.chunk.volume.ExtentMap;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -8,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.vm.catalog.Kind;
@@ -96,7 +96,6 @@ class JvmMirrorTest extends OnThreeHosts {
                 "stop db;migrate db --to node-2;start db",
                 "stop db;volume snapshot rows;start db",
                 "stop db;volume resize rows 32MiB;start db",
- 
                 "stop db;run --rm --net none -m 128MiB -v rows:/data app true;start db",
                 "stop db;run --rm --net none -m 128MiB -v rows:/data:ro app true;start db",
                 "rm --force db;volume move rows --to node-3;" + RUN + "db" + MOUNT);
@@ -140,7 +139,7 @@ class JvmMirrorTest extends OnThreeHosts {
         assertEquals(copies, mirror().copies());
         for (String host : List.of("node-1", "node-2", "node-3")) {
             assertEquals(1L << 40, sizeOn(host), host);
-            }
+        }
         user.out("cluster check");
 
         user.out("rm --force db");

@@ -1,13 +1,11 @@
 package dev.stardust.chaos.linux;
-import java.util.concurrent.FutureTask;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.math.BigInteger;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
@@ -17,12 +15,14 @@ import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.math.BigInteger;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -170,14 +170,16 @@ class ContainersTest {
     }
 
     private void growFullVolume() throws Exception {
-        String capabilities = Files.readString(Path.of("/proc/self/status")).replaceAll("(?s).*CapBnd:\\s+(\\w+).*", "$1");
+        String capabilities =
+                Files.readString(Path.of("/proc/self/status")).replaceAll("(?s).*CapBnd:\\s+(\\w+).*", "$1");
         int sysResource = 24;
         if (new BigInteger(capabilities, 16).testBit(sysResource)) {
             user.out("volume resize small 300MiB");
         } else {
             assertRefused("lacks CAP_SYS_RESOURCE", user.type("volume resize small 300MiB"));
             String device = "$(busybox awk '$5 == \"/data\" { print $3 }' /proc/self/mountinfo)";
-            Path sectors = Path.of("/sys/dev/block", user.shell("db", "echo " + device).strip(), "size");
+            Path sectors =
+                    Path.of("/sys/dev/block", user.shell("db", "echo " + device).strip(), "size");
             assertEquals(300 << 11, Long.parseLong(Files.readString(sectors).strip()));
             user.out("restart -t 0 db");
         }
@@ -189,20 +191,22 @@ class ContainersTest {
         user.out(RUN + "-d --name db --net none -v slow:/data box sleep 999");
         String sum = user.shell(
                 "db", "busybox head -c 60000000 /dev/urandom | busybox base64 >/data/f; busybox md5sum /data/f");
-        FutureTask<Cli.Answer> snapshot = new FutureTask<>(() -> user.type("snapshot create db --type disk --level 19"));
+        FutureTask<Cli.Answer> snapshot =
+                new FutureTask<>(() -> user.type("snapshot create db --type disk --level 19"));
         new Thread(snapshot).start();
         user.await("/vms/db", "", "storing a snapshot, ");
-        LocalCluster.await("the job has progress", Operator.LIMIT_MS, () -> user.get("/jobs?running=true")
-                        .at("/0/done")
-                        .asLong()
-                > 0);
+        LocalCluster.await(
+                "the job has progress",
+                Operator.LIMIT_MS,
+                () -> user.get("/jobs?running=true").at("/0/done").asLong() > 0);
         JsonNode job = user.get("/jobs?running=true").get(0);
         assertTrue(job.path("total").asLong() > 75 << 20, job.toString());
 
         user.out("job cancel " + job.path("job").asText());
 
         assertRefused("the job was cancelled", snapshot.get());
-        assertRefused("it has finished", user.type("job cancel " + job.path("job").asText()));
+        assertRefused(
+                "it has finished", user.type("job cancel " + job.path("job").asText()));
         assertEquals("", user.out("snapshot ls -q"));
         user.out("volume clone slow after");
         assertEquals(sum, user.out(RUN + "--rm --net none -v after:/data box busybox md5sum /data/f"));

@@ -76,11 +76,11 @@ class PortableHotplugTest {
 
         out("device add walker --volume tight:/tight:size=16MiB");
         shell("echo kept >/tight/file");
-        growVolume(200);
+        growVolume("tight", 200);
     }
 
-    private void growVolume(int mib) throws Exception {
-        out("volume resize tight " + mib + "MiB");
+    private void growVolume(String name, int mib) throws Exception {
+        out("volume resize " + name + " " + mib + "MiB");
         assertVolumeHas(mib);
     }
 
@@ -93,25 +93,25 @@ class PortableHotplugTest {
     @Test
     @Tag("soak")
     void aVolumeGrowsInEveryStateOfItsVm() throws Exception {
-        start("-v tight:/tight:size=64MiB ");
+        start("-v states:/tight:size=64MiB ");
         shell("echo kept >/tight/file");
         out("snapshot create walker --name small");
-        growVolume(200);
+        growVolume("states", 200);
         out("snapshot create walker --name large");
         out("sleep walker");
-        growVolume(400);
+        growVolume("states", 400);
         out("pause walker");
-        assertFails("volume resize tight 1GiB", "paused");
+        assertFails("volume resize states 1GiB", "paused");
         out("unpause walker");
         out("migrate walker");
-        growVolume(600);
+        growVolume("states", 600);
         out("stop walker");
-        out("volume resize tight 800MiB");
+        out("volume resize states 800MiB");
         out("start walker");
         assertVolumeHas(800);
         out("snapshot restore walker large");
         assertEquals("running", shell("cat /m/mark"));
-        growVolume(1000);
+        growVolume("states", 1000);
     }
 
     @Test

@@ -23,7 +23,7 @@ final class BlockMap {
     private final NativeBuffer page = new NativeBuffer(DeltaFormat.PAGE_BYTES);
 
     private BlockMap(NativeFile file, DeltaFormat.Header layout, long sizeBytes) {
-this.layout = layout;
+        this.layout = layout;
         this.file = file;
         present = new DirtyBlocks(DeltaFormat.blocks(sizeBytes));
         changedPages = new DirtyBlocks(DeltaFormat.mapPages(sizeBytes));
@@ -31,7 +31,7 @@ this.layout = layout;
 
     /** Writes the first page of an empty map into a new file. The other pages are holes until they are used. */
     static void create(NativeFile file, DeltaFormat.Header layout) throws IOException {
- new BlockMap(file, layout, layout.sizeBytes()).allocate(0);
+        new BlockMap(file, layout, layout.sizeBytes()).allocate(0);
     }
 
     /**
@@ -53,7 +53,7 @@ this.layout = layout;
      * @param mend whether to repair a damaged or outdated copy from the other one
      */
     static BlockMap open(NativeFile file, DeltaFormat.Header layout, long sizeBytes, boolean mend) throws IOException {
- BlockMap map = new BlockMap(file, layout, sizeBytes);
+        BlockMap map = new BlockMap(file, layout, sizeBytes);
         NativeBuffer second = new NativeBuffer(DeltaFormat.PAGE_BYTES);
         boolean mended = false;
         for (int p = 0; p < map.changedPages.size(); p = map.nextUsedPage(p)) {

@@ -36,7 +36,7 @@ public final class DeltaEncryption implements AutoCloseable {
     private final Object copyId;
     private final EncryptedData data;
     private final DeltaFormat.Header header;
-private final long sizeBytes;
+    private final long sizeBytes;
     private final long start;
     private final NativeBuffer buffer = new NativeBuffer(BUFFER_BYTES);
     private final Headroom headroom = new Headroom();
@@ -52,10 +52,10 @@ private final long sizeBytes;
     DeltaEncryption(Path path, NativeFile plain) throws IOException {
         this.path = path;
         this.plain = plain;
-        
+
         FileKey key = FileKey.forNew(path).orElseThrow(() -> new IOException("there is no key to encrypt " + path));
         header = DeltaFormat.header(plain).withKey(key);
-sizeBytes = header.sizeBytes();
+        sizeBytes = header.sizeBytes();
         uncopiedBytes = plain.dataBytes();
         start = header.dataPosition();
         cancel(path);

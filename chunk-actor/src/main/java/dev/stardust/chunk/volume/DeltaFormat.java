@@ -1,5 +1,4 @@
 package dev.stardust.chunk.volume;
-import java.nio.file.Path;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
@@ -10,6 +9,7 @@ import dev.stardust.chunk.store.UnsupportedVersionException;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.zip.CRC32C;
 
 /**
@@ -120,8 +120,6 @@ final class DeltaFormat {
     static int mapPages(long sizeBytes) {
         return Math.toIntExact((blocks(sizeBytes) + PAGE_BLOCKS - 1) / PAGE_BLOCKS);
     }
-
-
 
     /** Where the disk's first byte lies in a file that has not grown. */
     static long dataPosition(long sizeBytes) {

@@ -188,8 +188,8 @@ public final class DeltaVolume implements Volume {
 
     private static void create(Path path, long size, ChunkId baseManifest) throws IOException {
         AtomicFile.write(path, file -> {
-            DeltaFormat.Header header =
-                    new DeltaFormat.Header(size, baseManifest, FileKey.forNew(path).orElse(null));
+            DeltaFormat.Header header = new DeltaFormat.Header(
+                    size, baseManifest, FileKey.forNew(path).orElse(null));
             DeltaFormat.writeHeader(file, header);
             BlockMap.create(file, header);
         });
@@ -199,7 +199,8 @@ public final class DeltaVolume implements Volume {
         DeltaFormat.Header h = DeltaFormat.header(file);
         // Upper layers grow first, so an interrupted growth leaves them larger than their disk.
         boolean isAhead = h.hasGrown() && h.sizeBytes() > size && DiskLayers.isUpperLayer(h.baseManifest());
-        if ((h.sizeBytes() != size && !isAhead) || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
+        if ((h.sizeBytes() != size && !isAhead)
+                || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
             throw new CorruptChunkException(file.path() + " belongs to base " + h.baseManifest() + " of "
                     + h.sizeBytes() + " bytes, not to " + baseManifest + " of " + size);
         }
@@ -359,7 +360,7 @@ public final class DeltaVolume implements Volume {
     private void switchToEncrypted(Path path) throws IOException {
         NativeFile plain = file;
         file = encryption.commit();
-header = encryption.header();
+        header = encryption.header();
         holes.reset();
         withoutReads(() -> data = encryption.data());
         map.moveTo(file);

@@ -1,19 +1,20 @@
 package dev.stardust.chunk.volume;
+
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
-import java.util.OptionalLong;
-import java.util.ArrayList;
+import dev.stardust.cluster.file.AtomicWrite;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
-import dev.stardust.chunk.chunk.ChunkId;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.DirectoryStream;
+import java.util.ArrayList;
 import java.util.List;
-import java.io.IOException;
+import java.util.OptionalLong;
 
 /**
  * Adds zeros at the end of a disk without copying its data. The node stages extent maps of the larger size, the process
@@ -50,7 +51,8 @@ public record DiskExtension(ChunkTier chunks, SharedMaps maps) {
         Manifest present = ExtentMap.open(disk.extents()).readManifest(chunks);
         Manifest target = ManifestStore.read(root, chunks);
         long sizeBytes = target.sizeBytes();
-        if (disk.top() > disk.ground() || sizeBytes <= present.sizeBytes()
+        if (disk.top() > disk.ground()
+                || sizeBytes <= present.sizeBytes()
                 || sizeBytes > DeltaVolume.MAX_SIZE_BYTES
                 || target.count() != present.count()
                 || target.bytesOtherThan(present) > 0) {
@@ -130,8 +132,8 @@ public record DiskExtension(ChunkTier chunks, SharedMaps maps) {
 
     private static List<Path> allStaged(Path extents) throws IOException {
         List<Path> files = new ArrayList<>();
-        try (DirectoryStream<Path> found =
-                Files.newDirectoryStream(extents.toAbsolutePath().getParent(), extents.getFileName() + "*" + STAGED + "*")) {
+        try (DirectoryStream<Path> found = Files.newDirectoryStream(
+                extents.toAbsolutePath().getParent(), extents.getFileName() + "*" + STAGED + "*")) {
             found.forEach(files::add);
         } catch (NoSuchFileException e) {
             return List.of();

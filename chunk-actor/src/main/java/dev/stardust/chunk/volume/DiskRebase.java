@@ -1,5 +1,4 @@
 package dev.stardust.chunk.volume;
-import java.util.OptionalLong;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -12,6 +11,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.OptionalLong;
 
 /**
  * Rebases a disk that no VM is using onto another manifest, which may be larger, and keeps its content. A manifest that
@@ -42,7 +42,7 @@ public final class DiskRebase {
             extension.apply(disk, sizeBytes.getAsLong());
         } else {
             prepare(disk, root, chunks, maps);
-        finish(disk.extents(), disk.delta());
+            finish(disk.extents(), disk.delta());
         }
     }
 
@@ -102,7 +102,7 @@ public final class DiskRebase {
                 replace(extents, delta); // The node and the worker both complete the rebase of a disk in use.
             }
         }
-DiskExtension.finish(extents, delta);
+        DiskExtension.finish(extents, delta);
     }
 
     private static synchronized void replace(Path extents, Path delta) throws IOException {

@@ -3,7 +3,6 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
@@ -81,8 +80,6 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
         return DeltaVolume.openReadOnly(delta, zeros(DeltaFormat.header(delta).sizeBytes()), null);
     }
 
-
-
     /** Replaces the disk's empty top layer with the delta of an earlier copy. After a failure the disk is unchanged. */
     public void adopt(DiskLayers disk, Path earlier) throws IOException {
         DeltaFormat.Header empty = DeltaFormat.header(disk.delta(disk.top()));
@@ -95,7 +92,7 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
             holes.removeAll(DiskDeduplication.withData(delta, holes));
             delta.discardBlocks(holes.ranges(0, holes.size())); // A hole is cheaper to send than its hash.
         }
-        
+
         try (NativeFile file = NativeFile.openWrite(earlier)) {
             DeltaFormat.writeHeader(file, DeltaFormat.header(file).withBase(empty.baseManifest()));
             file.sync();

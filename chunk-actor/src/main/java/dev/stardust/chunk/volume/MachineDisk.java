@@ -458,7 +458,7 @@ public final class MachineDisk implements Volume {
     public boolean encryptSome() throws IOException {
         synchronized (maintenanceLock) {
             for (Map.Entry<Integer, DeltaVolume> layer : allLayers().entrySet()) {
-if (use == Use.WRITE && layer.getValue().encryptSome(files.delta(layer.getKey()))) {
+                if (use == Use.WRITE && layer.getValue().encryptSome(files.delta(layer.getKey()))) {
                     return true;
                 }
             }

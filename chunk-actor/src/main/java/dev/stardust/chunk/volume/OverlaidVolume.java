@@ -76,7 +76,7 @@ final class OverlaidVolume extends ReadOnlyVolume {
             now = map;
         }
         long limit = DeltaFormat.blocks(sizeBytes());
-return now == null ? new DirtyBlocks(limit) : blocks(now).resized(limit);
+        return now == null ? new DirtyBlocks(limit) : blocks(now).resized(limit);
     }
 
     /** Returns those of the blocks that the overlay has. */
@@ -149,7 +149,7 @@ return now == null ? new DirtyBlocks(limit) : blocks(now).resized(limit);
     @Override
     public void close() throws IOException {
         Volume last = image;
-try (last) {
+        try (last) {
             overlay(null, null);
         }
     }

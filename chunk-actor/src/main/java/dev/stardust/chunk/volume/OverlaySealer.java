@@ -52,7 +52,8 @@ public final class OverlaySealer {
             Manifest previous = active.isEmpty()
                     ? Manifest.builder(disk.sizeBytes()).build()
                     : ManifestStore.read(ExtentMap.open(active.get().extents()).manifest(), chunks);
-            new OverlaySealer(disk, chunker, batch.within(disk.deltaBlocks())).walk(previous.sizeBytes() < disk.sizeBytes() ? previous.sized(disk.sizeBytes()) : previous);
+            new OverlaySealer(disk, chunker, batch.within(disk.deltaBlocks()))
+                    .walk(previous.sizeBytes() < disk.sizeBytes() ? previous.sized(disk.sizeBytes()) : previous);
             Manifest next = chunker.finish(disk.sizeBytes());
             long replacedEntries = Math.min(previous.count(), DiskDeduplication.REWRITTEN_EXTENTS);
             return new Result(

@@ -1,34 +1,36 @@
 package dev.stardust.chunk.volume;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.io.IOException;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Keyring;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Random;
+import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import java.util.Arrays;
 import org.junit.jupiter.api.Test;
-import dev.stardust.chunk.chunk.ChunkId;
-import java.util.TreeMap;
-import java.util.Random;
-import java.util.HexFormat;
-import dev.stardust.chunk.store.NativeFile;
-import java.nio.ByteBuffer;
-import dev.stardust.chunk.manifest.Manifest;
-import java.util.Map;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import java.nio.file.Path;
-import java.nio.ByteOrder;
-import java.util.OptionalLong;
-import dev.stardust.chunk.manifest.ManifestStore;
-import java.io.InputStream;
-import org.junit.jupiter.api.io.TempDir;
 
 class DiskExtensionTest {
     private static final int BLOCK = DeltaVolume.BLOCK_BYTES;
@@ -115,7 +117,8 @@ class DiskExtensionTest {
                 }
                 default -> {
                     // A small step leaves the new end of the data among the former map pages.
-                    long larger = (sizeBytes / BLOCK + 1 + (random.nextBoolean() ? 0 : random.nextInt(1 << 18))) * BLOCK;
+                    long larger =
+                            (sizeBytes / BLOCK + 1 + (random.nextBoolean() ? 0 : random.nextInt(1 << 18))) * BLOCK;
                     extend(larger);
                     assertEquals(larger, work.disk.sizeBytes());
                     long formerEnd = sizeBytes / BLOCK * BLOCK;
@@ -179,7 +182,6 @@ class DiskExtensionTest {
         assertEquals(OptionalLong.of(64 * MIB), extension.stage(work.files(), padded));
     }
 
-    
     @Test
     void headerOfAGrownFileIsStableAndSurvivesATornWrite() throws IOException {
         Path file = folder.resolve("grown");
@@ -190,12 +192,18 @@ class DiskExtensionTest {
         }
         ByteBuffer golden = ByteBuffer.allocate(BLOCK).order(ByteOrder.LITTLE_ENDIAN);
         golden.put(0, "SDDELTAV".getBytes(StandardCharsets.US_ASCII));
-        golden.putInt(8, 4).putInt(12, BLOCK).putLong(16, 200 * MIB).putInt(24, 2).putInt(28, 1);
+        golden.putInt(8, 4)
+                .putInt(12, BLOCK)
+                .putLong(16, 200 * MIB)
+                .putInt(24, 2)
+                .putInt(28, 1);
         golden.put(39, (byte) 1).put(47, (byte) 2).put(55, (byte) 3).put(63, (byte) 4);
         golden.putLong(96, 3 * BLOCK + 200 * MIB).putInt(508, 0xc57194cb);
 
         try (InputStream in = Files.newInputStream(file)) {
-            assertEquals(HexFormat.of().formatHex(golden.array(), 0, 512), HexFormat.of().formatHex(in.readNBytes(512)));
+            assertEquals(
+                    HexFormat.of().formatHex(golden.array(), 0, 512),
+                    HexFormat.of().formatHex(in.readNBytes(512)));
         }
         assertEquals(5 * BLOCK + 200 * MIB, Files.size(file));
         assertEquals(grown, DeltaFormat.header(golden, file), "the other sectors do not count");

@@ -1,4 +1,5 @@
 package dev.stardust.cluster.background;
+
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 

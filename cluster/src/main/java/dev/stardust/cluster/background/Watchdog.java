@@ -1,10 +1,11 @@
 package dev.stardust.cluster.background;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
-import java.util.concurrent.atomic.AtomicLong;
+
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 
 /** Fails work that has stopped making progress, however long it has taken so far. Internal: not part of the supported API. */
 public final class Watchdog {
@@ -16,7 +17,7 @@ public final class Watchdog {
     private final Duration limit;
     private final Supplier<RuntimeException> stalled;
     private final AtomicLong seen = new AtomicLong();
-private final AtomicInteger idleProbes = new AtomicInteger();
+    private final AtomicInteger idleProbes = new AtomicInteger();
 
     private Watchdog(
             Background background,

@@ -1,17 +1,13 @@
 package dev.stardust.cluster.background;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.atomic.AtomicLong;
-import java.time.Duration;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
-import static org.junit.jupiter.api.Assertions.fail;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,6 +15,8 @@ import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -26,6 +24,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -69,8 +69,8 @@ final class BackgroundTest {
     @Test
     void watchdogWaitsWhileWorkAdvancesAndFailsItOnceItStalls() {
         AtomicLong progress = new AtomicLong();
-        CompletableFuture<String> watched = watch(
-                new CompletableFuture<>(), () -> CompletableFuture.completedStage(progress.get()));
+        CompletableFuture<String> watched =
+                watch(new CompletableFuture<>(), () -> CompletableFuture.completedStage(progress.get()));
         for (int i = 0; i < 100; i++) {
             progress.incrementAndGet();
             advance(60);
@@ -78,7 +78,11 @@ final class BackgroundTest {
         assertFalse(watched.isDone());
 
         advance(30);
-        assertEquals("stalled", assertThrows(CompletionException.class, () -> watched.getNow(null)).getCause().getMessage());
+        assertEquals(
+                "stalled",
+                assertThrows(CompletionException.class, () -> watched.getNow(null))
+                        .getCause()
+                        .getMessage());
     }
 
     @Test
@@ -96,7 +100,8 @@ final class BackgroundTest {
     }
 
     private CompletableFuture<String> watch(CompletableFuture<String> work, Supplier<CompletionStage<Long>> probe) {
-        return Watchdog.watch(background, work, Duration.ofMillis(80), probe, () -> new IllegalStateException("stalled"));
+        return Watchdog.watch(
+                background, work, Duration.ofMillis(80), probe, () -> new IllegalStateException("stalled"));
     }
 
     @Test

@@ -58,7 +58,7 @@ final class RequestRights {
     private static final Set<Operation<?, ?>> OPEN_TO_LIMITED = Set.of(
             Api.JOB,
             Api.JOBS,
-Api.CANCEL_JOB,
+            Api.CANCEL_JOB,
             Api.DESCRIPTION,
             Tokens.SELF,
             Dashboard.PROBLEMS,

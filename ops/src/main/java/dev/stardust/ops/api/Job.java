@@ -1,7 +1,7 @@
 package dev.stardust.ops.api;
-import dev.stardust.cluster.protocol.ErrorCode;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.resource.Api;
 import java.time.Instant;
@@ -32,8 +32,8 @@ public final class Job {
     private volatile String code = "";
     private volatile String message = "";
     private volatile ClusterException refusal;
-private volatile boolean cancellable;
-private volatile boolean cancelled;
+    private volatile boolean cancellable;
+    private volatile boolean cancelled;
 
     /** Creates a job in the state {@code running}. */
     public Job(String id) {
@@ -77,8 +77,8 @@ private volatile boolean cancelled;
     }
 
     /** Lets users cancel the job. Its work must check {@link #isCancelled}. Internal: not part of the supported API. */
-public void allowCancel() {
-cancellable = true;
+    public void allowCancel() {
+        cancellable = true;
     }
 
     /** Internal: not part of the supported API. */

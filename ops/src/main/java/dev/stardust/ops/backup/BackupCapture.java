@@ -90,7 +90,7 @@ public final class BackupCapture {
     }
 
     /** Runs {@code beforeEach} before each VM and volume. It may throw to cancel the backup. */
-void run(Runnable beforeEach) {
+    void run(Runnable beforeEach) {
         RegistryState state = registry.now();
         state.under("").stream()
                 .filter(entry -> BackupState.isPortable(entry.key()))
@@ -99,13 +99,13 @@ void run(Runnable beforeEach) {
             // A VM with --rm is not restored, but its volumes are.
             if (vm.passing() == null || !writableVolumes(vm.spec()).isEmpty()) {
                 beforeEach.run();
-attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name));
+                attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name));
             }
         });
         for (String name : picture.volumes().keySet()) {
             if (!volumes.containsKey(name)) {
                 beforeEach.run();
-attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
+                attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
             }
         }
         snapshots.values().forEach(this::addSnapshot);

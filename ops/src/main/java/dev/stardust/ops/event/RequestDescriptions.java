@@ -1,6 +1,6 @@
 package dev.stardust.ops.event;
-import dev.stardust.ops.resource.Api;
 
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
@@ -36,7 +36,7 @@ public final class RequestDescriptions {
             Map.entry(Buckets.RESTORE, "restore a backup from a bucket, or preview the restore"),
             Map.entry(Buckets.DETACH, "detach a bucket"),
             Map.entry(Api.CANCEL_JOB, "cancel job %s"),
-Map.entry(Bundles.PACK, "pack a VM into a bundle"),
+            Map.entry(Bundles.PACK, "pack a VM into a bundle"),
             Map.entry(Bundles.RUN, "run a VM from a bundle"),
             Map.entry(Bundles.IMPORT, "import a snapshot from a bundle"),
             Map.entry(Clusters.TOKEN, "create a join token"),

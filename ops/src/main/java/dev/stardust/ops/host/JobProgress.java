@@ -1,19 +1,20 @@
 package dev.stardust.ops.host;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.actor.ProgressMeter;
-import java.util.Optional;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Placement;
-import java.util.concurrent.CompletionStage;
+
 import dev.stardust.cluster.background.Background;
-import java.util.function.Supplier;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.ops.api.Job;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.actor.ProgressMeter;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.volume.HostTasks.Subject;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** Shows in a job how far a host has come with storing a VM or a volume, and passes the job's cancellation on. */
 public record JobProgress(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {

@@ -1,10 +1,10 @@
 package dev.stardust.ops.host;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;

@@ -1,6 +1,4 @@
 package dev.stardust.ops.image;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -14,6 +12,7 @@ import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -22,6 +21,7 @@ import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -48,7 +48,9 @@ public record BaseService(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk
             String host = picture.requireAlive(vm);
             picture.vms().get(vm).spec().requireMovable();
             requireOnlyDisks(picture.vms().get(vm).spec());
-            return new LongRequests(hostDesk, picture, host, Subject.ofVm(vm)).<BaseSaver.Saved>ask(SAVE_TIMEOUT,
+            return new LongRequests(hostDesk, picture, host, Subject.ofVm(vm))
+                    .<BaseSaver.Saved>ask(
+                            SAVE_TIMEOUT,
                             "saving VM " + vm + " as a base",
                             replyTo ->
                                     new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))

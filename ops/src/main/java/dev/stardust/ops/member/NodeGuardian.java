@@ -1,5 +1,4 @@
 package dev.stardust.ops.member;
-import dev.stardust.vm.actor.ProgressMeter;
 
 import dev.stardust.chunk.ring.ChunkShards;
 import dev.stardust.cluster.event.EventDesk;
@@ -13,6 +12,7 @@ import dev.stardust.ops.tier.TierQueries;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.ProgressMeter;
 import dev.stardust.vm.actor.move.SurplusCopies;
 import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.dedup.HostUsage;
@@ -76,7 +76,7 @@ final class NodeGuardian {
             context.spawn(EventWatch.create(member.keepers().events()), EventWatch.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
-context.spawn(new ProgressMeter(vms.localDisks().host().services()).behavior(), ProgressMeter.NAME);
+            context.spawn(new ProgressMeter(vms.localDisks().host().services()).behavior(), ProgressMeter.NAME);
             context.spawn(vms.fileSystems().behavior(member.blocking()), FileSystemMeter.NAME);
             context.spawn(TierQueries.create(member.tiers(), member.io()), TierQueries.NAME);
             context.spawn(member.checks().behavior(), StoreChecks.NAME);

@@ -1,5 +1,4 @@
 package dev.stardust.ops.member;
-import dev.stardust.vm.actor.ProgressMeter;
 
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
@@ -34,6 +33,7 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.NetworkRequest;
+import dev.stardust.vm.actor.ProgressMeter;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
@@ -111,8 +111,8 @@ public final class NodeWireTypes {
                 .register("usage.measure", 1, HostUsage.Measure.class)
                 .register("usage.report", 1, HostUsage.Report.class)
                 .register("progress.query", 1, ProgressMeter.Query.class)
-.register("progress.report", 1, ProgressMeter.Report.class)
-.register("file-systems.measure", 1, FileSystemMeter.Measure.class)
+                .register("progress.report", 1, ProgressMeter.Report.class)
+                .register("file-systems.measure", 1, FileSystemMeter.Measure.class)
                 .register("file-systems.report", 1, FileSystemMeter.Report.class)
                 .register("collection.step", 1, HostCollection.Step.class)
                 .register("collection.answer", 1, HostCollection.Answer.class)

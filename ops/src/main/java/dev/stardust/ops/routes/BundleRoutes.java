@@ -1,10 +1,10 @@
 package dev.stardust.ops.routes;
-import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.bundle.BundlePacker;
 import dev.stardust.ops.bundle.BundleReader;
 import dev.stardust.ops.bundle.BundleRunner;
+import dev.stardust.ops.host.JobProgress;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import java.util.concurrent.CompletableFuture;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.routes;
-import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.host.JobProgress;
 import dev.stardust.ops.image.ImageCommitter;
 import dev.stardust.ops.image.ImageImports;
 import dev.stardust.ops.image.ImageService;
@@ -22,7 +22,10 @@ record ImageRoutes(ImageService images, ImageImports imports, ImageCommitter com
                         call -> images.tag(call.word("image"), call.body().name(), call.is("force")))
                 .on(Images.IMPORT, call -> imports.importImage(call.body(), call.job()))
                 .on(Images.REMOVE, call -> images.remove(call.word("image"), call.is("unused")));
-        routes.on(Images.COMMIT, call -> progress.ofVm(call.job(), call.word("vm"), committer.commit(call.word("vm"), validated(call.body()))));
+        routes.on(
+                Images.COMMIT,
+                call -> progress.ofVm(
+                        call.job(), call.word("vm"), committer.commit(call.word("vm"), validated(call.body()))));
     }
 
     private static Images.Commit validated(Images.Commit request) {

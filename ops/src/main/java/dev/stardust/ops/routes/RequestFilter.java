@@ -16,17 +16,24 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Applies the guards that each API {@link Operation} declares, in this order: the quorum check, the garbage collection
+ * Applies the guards that each API {@link Operation} declares, in this order: the size of the cluster state, the quorum check, the garbage collection
  * hold, and the audit event.
  */
 record RequestFilter(
-        Catalog catalog, RaftRegistry registry, Liveness liveness, EventLog eventLog, FileExecutor io, GcHolds holds)
+        Catalog catalog,
+        RaftRegistry registry,
+        Liveness liveness,
+        EventLog eventLog,
+        FileExecutor io,
+        GcHolds holds,
+        StateQuota quota)
         implements Routes.Around {
     private static final long QUORUM_TIMEOUT_MS = 2_000;
 
     @Override
     public <Q, A> CompletionStage<A> around(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
+        quota.check(operation, registry.now());
         Supplier<CompletionStage<A>> audited =
                 operation.audited() ? () -> RequestAudit.run(catalog, eventLog, operation, call, work) : work;
         Supplier<CompletionStage<A>> held = () -> holds.run(catalog, operation.gcHold(), audited);

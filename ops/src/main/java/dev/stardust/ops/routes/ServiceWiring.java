@@ -1,5 +1,4 @@
 package dev.stardust.ops.routes;
-import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -50,6 +49,7 @@ import dev.stardust.ops.guest.GuestConsole;
 import dev.stardust.ops.guest.GuestCopies;
 import dev.stardust.ops.guest.GuestSessions;
 import dev.stardust.ops.host.HostShutdown;
+import dev.stardust.ops.host.JobProgress;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.image.BaseService;
@@ -157,15 +157,16 @@ public final class ServiceWiring {
         JobTracker jobs = routes.jobs();
         HttpAccess web = new HttpAccess(System.getenv(), settings.data());
         JobProgress progress = new JobProgress(catalog, hostDesk);
-UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()));
+        UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()));
         new UploadRoutes(uploads, new ImportUploads(uploads, catalog)).addTo(routes);
 
         ImageImports imports = new ImageImports(settings, uploads, catalog, chunkNode, io);
         new ImageRoutes(
                         new ImageService(catalog),
                         imports,
-                        new ImageCommitter(settings, catalog, snapshots, chunkNode, jobs, imports), progress)
-.addTo(routes);
+                        new ImageCommitter(settings, catalog, snapshots, chunkNode, jobs, imports),
+                        progress)
+                .addTo(routes);
         new RegistryRoutes(
                         new RegistryPuller(settings, catalog, chunkNode, jobs, web, imports),
                         new ImageExporter(settings, uploads, catalog, chunkNode, jobs, web),
@@ -182,7 +183,8 @@ UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()))
                         new VolumeService(identity, catalog, registry, hostDesk, contents),
                         new VolumeImporter(settings, uploads, catalog, chunkNode, io, contents),
                         new VolumeCloner(catalog, contents),
-                        new VolumeRestorer(catalog, snapshots, contents), progress)
+                        new VolumeRestorer(catalog, snapshots, contents),
+                        progress)
                 .addTo(routes);
         BackupService backups = new BackupService(bucketTier, backupRunner);
         new BucketRoutes(
@@ -223,14 +225,17 @@ UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()))
                         new VmRestorer(catalog, snapshots, starter, vms),
                         new VmCloner(catalog, snapshots, starter),
                         new SnapshotDiff(settings, catalog, snapshots, chunkNode, jobs),
-                        new BaseService(catalog, hostDesk), progress)
+                        new BaseService(catalog, hostDesk),
+                        progress)
                 .addTo(routes);
         new BundleRoutes(
                         new BundlePacker(settings, catalog, hostDesk, snapshots, chunkNode, keys, io, jobs),
                         bundles,
                         new BundleRunner(
-                                settings, uploads, catalog, hostDesk, leader, snapshots, chunkNode, keys, io, bundles, starter), progress)
-.addTo(routes);
+                                settings, uploads, catalog, hostDesk, leader, snapshots, chunkNode, keys, io, bundles,
+                                starter),
+                        progress)
+                .addTo(routes);
 
         ClusterSettings clusterSettings = new ClusterSettings(catalog, registry);
         new ClusterRoutes(
@@ -316,6 +321,7 @@ UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()))
     /** Returns a filter that applies no guards while the node is not a member. */
     static Routes.Around requestFilter(Supplier<Optional<Member>> node) {
         GcHolds holds = new GcHolds();
+        StateQuota quota = new StateQuota();
         return new Routes.Around() {
             @Override
             public <Q, A> CompletionStage<A> around(
@@ -329,7 +335,8 @@ UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()))
                                         member.liveness(),
                                         member.keepers().events(),
                                         member.io(),
-                                        holds)
+                                        holds,
+                                        quota)
                                 .around(operation, call, work);
             }
         };

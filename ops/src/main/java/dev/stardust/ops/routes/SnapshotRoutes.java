@@ -1,9 +1,9 @@
 package dev.stardust.ops.routes;
-import dev.stardust.ops.host.JobProgress;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.host.JobProgress;
 import dev.stardust.ops.image.BaseService;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Images;
@@ -22,16 +22,31 @@ import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests for snapshots, restores, clones and bases. */
 record SnapshotRoutes(
-        SnapshotService snapshots, VmRestorer restorer, VmCloner cloner, SnapshotDiff differences, BaseService bases, JobProgress progress) {
+        SnapshotService snapshots,
+        VmRestorer restorer,
+        VmCloner cloner,
+        SnapshotDiff differences,
+        BaseService bases,
+        JobProgress progress) {
     private static final int MAX_MESSAGE_LENGTH = 1_000;
 
     void addTo(Routes routes) {
         routes.on(Snapshots.LIST, call -> snapshots.list())
                 .on(Snapshots.INSPECT, call -> snapshots.inspect(call.word("snapshot")))
-                .on(Snapshots.CREATE, call -> progress.ofVm(call.job(), call.word("vm"), create(call.word("vm"), call.body())))
-                .on(Snapshots.RESTORE, call -> progress.ofVm(call.job(), call.word("vm"), restorer.restore(call.word("vm"), call.body(), call.job())))
+                .on(
+                        Snapshots.CREATE,
+                        call -> progress.ofVm(call.job(), call.word("vm"), create(call.word("vm"), call.body())))
+                .on(
+                        Snapshots.RESTORE,
+                        call -> progress.ofVm(
+                                call.job(),
+                                call.word("vm"),
+                                restorer.restore(call.word("vm"), call.body(), call.job())))
                 .on(Snapshots.RESET, call -> restorer.reset(call.word("vm"), call.body(), call.job()))
-                .on(Snapshots.CLONE, call -> progress.ofVm(call.job(), call.body().of(), cloner.startClones(call.body(), call.job())))
+                .on(
+                        Snapshots.CLONE,
+                        call -> progress.ofVm(
+                                call.job(), call.body().of(), cloner.startClones(call.body(), call.job())))
                 .on(Snapshots.REMOVE, call -> snapshots.remove(call.word("snapshot"), call.is("force")))
                 .on(Snapshots.PROTECT, call -> snapshots.protect(call.word("snapshot"), true))
                 .on(Snapshots.UNPROTECT, call -> snapshots.protect(call.word("snapshot"), false));
@@ -39,7 +54,9 @@ record SnapshotRoutes(
                 Snapshots.DIFF,
                 call -> differences.diff(call.word("snapshot"), call.body().with()));
         routes.on(Images.BASES, call -> bases.list())
-                .on(Images.SAVE_BASE, call -> progress.ofVm(call.job(), call.body().vm(), bases.save(call.body())))
+                .on(
+                        Images.SAVE_BASE,
+                        call -> progress.ofVm(call.job(), call.body().vm(), bases.save(call.body())))
                 .on(Images.REMOVE_BASE, call -> bases.remove(call.word("base")));
     }
 

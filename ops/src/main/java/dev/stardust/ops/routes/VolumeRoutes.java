@@ -1,18 +1,23 @@
 package dev.stardust.ops.routes;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.ops.host.JobProgress;
-import dev.stardust.ops.api.Call;
 
+import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.host.JobProgress;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.ops.volume.VolumeCloner;
 import dev.stardust.ops.volume.VolumeImporter;
 import dev.stardust.ops.volume.VolumeRestorer;
 import dev.stardust.ops.volume.VolumeRules;
 import dev.stardust.ops.volume.VolumeService;
+import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests for named volumes and their contents. */
-record VolumeRoutes(VolumeService volumes, VolumeImporter importer, VolumeCloner cloner, VolumeRestorer restorer, JobProgress progress) {
+record VolumeRoutes(
+        VolumeService volumes,
+        VolumeImporter importer,
+        VolumeCloner cloner,
+        VolumeRestorer restorer,
+        JobProgress progress) {
     void addTo(Routes routes) {
         routes.on(Volumes.LIST, call -> volumes.list())
                 .on(Volumes.GET, call -> volumes.get(call.word("volume")))
@@ -21,8 +26,10 @@ record VolumeRoutes(VolumeService volumes, VolumeImporter importer, VolumeCloner
         routes.on(Volumes.SNAPSHOTS, call -> volumes.snapshots())
                 .on(
                         Volumes.SNAPSHOT,
-                        call -> following(call, volumes.snapshot(
-                                call.word("volume"), call.body().name())))
+                        call -> following(
+                                call,
+                                volumes.snapshot(
+                                        call.word("volume"), call.body().name())))
                 .on(Volumes.EXPORT, call -> following(call, volumes.export(call.word("volume"))))
                 .on(Volumes.CLONE, call -> following(call, cloner.createClones(call.word("volume"), call.body())))
                 .on(Volumes.IMPORT, call -> importer.importFile(call.word("volume"), call.body(), call.job()))

@@ -172,8 +172,7 @@ public final class StatusChecks {
                 .map(each -> each.kind().equals("volume")
                         ? new Problem(
                                 "volume " + each.name() + " is " + each.usedPercent() + "% full",
-                                "stardust volume resize " + each.name()
-                                        + " SIZE  # after stopping its VM; or delete files")
+                                "stardust volume resize " + each.name() + " SIZE  # or delete files")
                         : new Problem(
                                 "the root disk of " + each.name() + " is " + each.usedPercent() + "% full",
                                 "stardust update " + each.name() + " --disk-size SIZE  # or delete files"));

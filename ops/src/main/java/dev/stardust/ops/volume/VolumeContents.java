@@ -1,5 +1,4 @@
 package dev.stardust.ops.volume;
-import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -22,6 +21,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -101,7 +101,8 @@ public record VolumeContents(
                 .ask(
                         picture,
                         volume.host(),
-                        Subject.ofVolume(name), "accessing volume " + name,
+                        Subject.ofVolume(name),
+                        "accessing volume " + name,
                         replyTo -> new VolumeOrder(verb, name, volume.sizeMib(), content, replyTo));
     }
 

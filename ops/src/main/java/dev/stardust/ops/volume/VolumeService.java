@@ -1,5 +1,4 @@
 package dev.stardust.ops.volume;
-import dev.stardust.vm.actor.VmReply;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -14,6 +13,7 @@ import dev.stardust.ops.resource.Volumes.Moment;
 import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.scheduler.actor.VolumeRemoval;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;

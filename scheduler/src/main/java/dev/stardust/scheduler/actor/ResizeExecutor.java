@@ -1,6 +1,4 @@
 package dev.stardust.scheduler.actor;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -13,6 +11,7 @@ import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.Reconfigure.Result;
 import dev.stardust.vm.actor.VmReply;
@@ -23,6 +22,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import dev.stardust.vm.worker.WorkerUse;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -81,9 +81,11 @@ final class ResizeExecutor {
                 catalog,
                 picture,
                 host,
-                new LongRequests(hosts, picture, host, Subject.ofVm(spec.name())).<Result>ask(HOST_TIMEOUT.plusSeconds((long) GUEST_STEPS * timeoutS),
-                        "changing VM " + spec.name(),
-                        replyTo -> new Reconfigure(spec.name(), spec, timeoutS, false, replyTo)));
+                new LongRequests(hosts, picture, host, Subject.ofVm(spec.name()))
+                        .<Result>ask(
+                                HOST_TIMEOUT.plusSeconds((long) GUEST_STEPS * timeoutS),
+                                "changing VM " + spec.name(),
+                                replyTo -> new Reconfigure(spec.name(), spec, timeoutS, false, replyTo)));
     }
 
     /**

@@ -1,6 +1,4 @@
 package dev.stardust.scheduler.actor;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.volume.HostTasks.Subject;
 
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
@@ -14,6 +12,7 @@ import dev.stardust.scheduler.deploy.ReplicaDrain;
 import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
@@ -26,6 +25,7 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -328,7 +328,11 @@ final class RolloutRequests {
             Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placements().getOrDefault(step.vm(), step.place()).host();
         return HostWatch.watching(
-                catalog, picture, host, new LongRequests(hosts, picture, host, Subject.ofVm(step.vm())).ask(startTimeout, "starting VM " + step.vm(), message));
+                catalog,
+                picture,
+                host,
+                new LongRequests(hosts, picture, host, Subject.ofVm(step.vm()))
+                        .ask(startTimeout, "starting VM " + step.vm(), message));
     }
 
     private CompletionStage<VmReply> start(Step step, Picture picture) {

@@ -1,6 +1,4 @@
 package dev.stardust.scheduler.snapshot;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.volume.HostTasks.Subject;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.Background;
@@ -15,6 +13,7 @@ import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostEntry;
@@ -32,6 +31,7 @@ import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -263,7 +263,11 @@ public final class SnapshotDesk {
             }
         }
         return this.<BaseSaver.Saved>ask(
-                        picture, host, Subject.ofVm(vm), "saving VM " + vm, told -> new HostActor.SaveBase(vm, vm, "", how, told))
+                        picture,
+                        host,
+                        Subject.ofVm(vm),
+                        "saving VM " + vm,
+                        told -> new HostActor.SaveBase(vm, vm, "", how, told))
                 .thenApply(saved -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
@@ -285,7 +289,8 @@ public final class SnapshotDesk {
         return this.<BaseSaver.Saved>ask(
                         asked,
                         host,
-                        Subject.ofVm(vm), "saving the leftover disks of VM " + vm,
+                        Subject.ofVm(vm),
+                        "saving the leftover disks of VM " + vm,
                         told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
                 .thenCompose(saved -> register("recording the leftover disks of VM " + vm, picture -> {
                     if (!saved.error().isEmpty()) {
@@ -325,10 +330,15 @@ public final class SnapshotDesk {
 
     /** Like the other {@code ask}, but fails only when the host's work on the subject stalls. Internal: not part of the supported API. */
     public <R> CompletionStage<R> ask(
-            Picture picture, String host, Subject subject, String what, Function<ActorRef<R>, HostActor.Command> message) {
+            Picture picture,
+            String host,
+            Subject subject,
+            String what,
+            Function<ActorRef<R>, HostActor.Command> message) {
         requireKeeps(picture, host);
         LongRequests requests = new LongRequests(hosts, picture, host, subject);
-        CompletableFuture<R> answer = requests.ask(requests.reportsProgress() ? STALL_LIMIT : SAVE_TIMEOUT, what, message)
+        CompletableFuture<R> answer = requests.ask(
+                        requests.reportsProgress() ? STALL_LIMIT : SAVE_TIMEOUT, what, message)
                 .toCompletableFuture();
         failWithNode(picture, host, what, answer);
         return answer;

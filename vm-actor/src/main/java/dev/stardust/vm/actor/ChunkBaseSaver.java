@@ -121,7 +121,7 @@ public final class ChunkBaseSaver implements BaseSaver {
                 case REPLACE -> volumes.replace(volume);
                 case KEEP, GROW -> volumes.snapshot(volume);
                 case EXTEND -> volumes.extend(volume);
-case MAKE_LOCAL -> volumes.makeLocal(volume);
+                case MAKE_LOCAL -> volumes.makeLocal(volume);
             };
         });
     }

@@ -1,6 +1,6 @@
 package dev.stardust.vm.actor;
-import dev.stardust.chunk.volume.DiskExtension;
 
+import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.layout.DataLayout;
@@ -19,7 +19,8 @@ import java.util.stream.Stream;
  * cluster state knows only the manifests that they started from.
  */
 public final class LocalRoots {
-    private static final Pattern MAP = Pattern.compile("(.*\\.)?extents(\\.[0-9]+)?(" + Pattern.quote(DiskExtension.STAGED) + "[0-9]+)?");
+    private static final Pattern MAP =
+            Pattern.compile("(.*\\.)?extents(\\.[0-9]+)?(" + Pattern.quote(DiskExtension.STAGED) + "[0-9]+)?");
 
     private LocalRoots() {}
 

@@ -1,16 +1,17 @@
 package dev.stardust.vm.actor;
-import org.apache.pekko.actor.typed.ActorRef;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.Kind;
+
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Watchdog;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.background.Background;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.HostEntry;
-import java.time.Duration;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.volume.HostTasks.Subject;
+import java.time.Duration;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * Sends a host the requests whose time grows with the size of a VM or a volume.
@@ -45,7 +46,7 @@ public record LongRequests(HostDesk desk, Picture picture, String host, Subject 
                 desk.ask(host, MAX_TIME, what, message),
                 limit,
                 () -> query(false).thenApply(ProgressMeter.Report::activity),
-() -> new ClusterException(
+                () -> new ClusterException(
                         ErrorCode.TIMEOUT,
                         "host " + picture.hostName(host) + " has reported no progress for " + limit.toSeconds()
                                 + " s (see 'stardust node ls' and the node's log): " + what));
@@ -56,7 +57,8 @@ public record LongRequests(HostDesk desk, Picture picture, String host, Subject 
         return desk.hosts()
                 .<ProgressMeter.Query, ProgressMeter.Report>ask(
                         host,
-                        ProgressMeter.NAME, QUERY_TIMEOUT,
+                        ProgressMeter.NAME,
+                        QUERY_TIMEOUT,
                         "reading the progress of " + subject.name(),
                         replyTo -> new ProgressMeter.Query(subject, cancel, replyTo));
     }

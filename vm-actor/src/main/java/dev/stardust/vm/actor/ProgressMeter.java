@@ -1,20 +1,21 @@
 package dev.stardust.vm.actor;
-import org.apache.pekko.actor.typed.ActorRef;
-import java.io.IOException;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import dev.stardust.vm.catalog.Mirrors;
-import org.apache.pekko.actor.typed.Behavior;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.cluster.background.TaskProgress;
-import java.util.Optional;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.vm.catalog.SavedState;
-import dev.stardust.vm.catalog.ResolvedSpec;
+
 import dev.stardust.cluster.background.Background;
-import dev.stardust.vm.volume.LayerSealer;
-import java.io.UncheckedIOException;
+import dev.stardust.cluster.background.TaskProgress;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.volume.HostTasks.Subject;
+import dev.stardust.vm.volume.LayerSealer;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Optional;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
  * Reports whether this host's work on a VM or a volume advances, and cancels the storing of its data.
@@ -58,12 +59,16 @@ public record ProgressMeter(HostServices host) {
 
     /** A start may first need copies of the VM's disks, and its saved memory. */
     private long ofVm(String name) {
-        long activity = host.workers().machine(name).map(RemoteMachine::progress).orElse(0L);
+        long activity =
+                host.workers().machine(name).map(RemoteMachine::progress).orElse(0L);
         try {
             Optional<ResolvedSpec> spec = host.records().spec(name);
             if (spec.isPresent()) {
-                activity += Mirrors.namesOf(spec.get()).stream().mapToLong(this::ofMirror).sum();
-                activity += SavedState.of(spec.get()).isEmpty() ? 0 : LayerSealer.dataBytes(DataLayout.bases(host.data()));
+                activity += Mirrors.namesOf(spec.get()).stream()
+                        .mapToLong(this::ofMirror)
+                        .sum();
+                activity +=
+                        SavedState.of(spec.get()).isEmpty() ? 0 : LayerSealer.dataBytes(DataLayout.bases(host.data()));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -6,7 +6,6 @@ import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import java.io.IOException;
-import java.time.Duration;
 
 /** The process that has a disk open for writing: a worker, or the node for a stopped VM. See {@link DiskDeduplication}. */
 interface DiskOwner {

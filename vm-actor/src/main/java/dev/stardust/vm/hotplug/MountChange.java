@@ -69,7 +69,7 @@ record MountChange(LiveVm vm) {
                 .ifPresent(
                         replicas -> LiveVm.await(replicas.prepare(vm.spec().withVolumes(List.of(volume)), vm.epoch())));
         vm.host.disks().volumes().growth().catchUp(volume);
-vm.host.disks().volumes().disk(volume);
+        vm.host.disks().volumes().disk(volume);
         ResolvedSpec next = vm.with(vm.layout().withDevice(volume.serial()))
                 .withVolumes(Stream.concat(vm.spec().extras().volumes().stream(), Stream.of(volume))
                         .toList());

@@ -1,18 +1,22 @@
 package dev.stardust.vm.hotplug;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.worker.HotplugOps;
-import dev.stardust.vm.disk.DiskOps;
-import java.util.Map;
 import java.io.IOException;
+import java.util.Map;
 
 /** Enlarges a volume and its file system while a guest writes to it. Internal: not part of the supported API. */
 public record VolumeExtension(LiveVm vm, VolumeMount volume) {
     /** Returns why the file system has not grown with the volume, or an empty string. Blocks. */
     public String to(long sizeBytes) throws IOException {
         if (volume.replicated() != null
-                && vm.host.mirrors().filter(all -> all.isMirrored(volume.name())).isEmpty()) {
+                && vm.host
+                        .mirrors()
+                        .filter(all -> all.isMirrored(volume.name()))
+                        .isEmpty()) {
             throw new IOException("it still has the replicas of an older Stardust version. Restart VM "
                     + vm.spec().name() + " first");
         }

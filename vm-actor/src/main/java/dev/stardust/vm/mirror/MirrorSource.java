@@ -89,9 +89,9 @@ public final class MirrorSource {
         long sizeBytes = disk.sizeBytes();
         if (sizeBytes != openedBytes) {
             restart();
- disk.storeDirty(dirty.regions()); // The added regions have no writes, so they need no comparison.
- dirty = new DirtyRegions(disk);
- openedBytes = sizeBytes;
+            disk.storeDirty(dirty.regions()); // The added regions have no writes, so they need no comparison.
+            dirty = new DirtyRegions(disk);
+            openedBytes = sizeBytes;
             changed = true;
         }
     }

@@ -24,7 +24,6 @@ import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
@@ -61,10 +60,7 @@ public record MemoryHost(
 
     static MemoryOps.Report ask(RemoteMachine machine, String operation, Object arguments) {
         return WorkerCodec.fromTree(
-                machine.requestLong(operation, arguments)
-                        .toCompletableFuture()
-                        .join(),
-                MemoryOps.Report.class);
+                machine.requestLong(operation, arguments).toCompletableFuture().join(), MemoryOps.Report.class);
     }
 
     /** Changes a VM's entry, which is null at first. Only the host that the VM is placed on can do so. */

@@ -1,7 +1,6 @@
 package dev.stardust.vm.snapshot;
-import dev.stardust.cluster.background.TaskProgress;
+
 import static dev.stardust.vm.volume.LayerSealer.dataBytes;
-import dev.stardust.vm.volume.CountingSink;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -13,12 +12,14 @@ import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
+import dev.stardust.cluster.background.TaskProgress;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.CountingSink;
 import dev.stardust.vm.volume.LayerSealer;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -48,11 +49,12 @@ final class SnapshotWriter {
      *
      * @param links a new directory for links to the frozen layers, which outlive a removal or a resize of the disks
      */
-    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Path links, Runnable captured, TaskProgress progress) throws IOException {
+    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Path links, Runnable captured, TaskProgress progress)
+            throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
         int[] layers = frozen.freeze(vm);
         frozen.link(vm, layers, links);
-progress.expect(dataBytes(links));
+        progress.expect(dataBytes(links));
         StoredSave regions = vm.extras().persistentMemory() == null
                 ? null
                 : host.persistentMemories().orElseThrow().storeStopped(vm, sink);
@@ -88,10 +90,12 @@ progress.expect(dataBytes(links));
     }
 
     /** Stores what the worker of a running VM has exported. */
-    Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, TaskProgress progress) throws IOException {
-progress.expect(
-(options.disksAlone() ? 0 : dataBytes(export.folder())) + (options.savesDisks() ? dataBytes(export.links()) : 0));
-CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
+    Snapshot writeExported(
+            ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, TaskProgress progress)
+            throws IOException {
+        progress.expect((options.disksAlone() ? 0 : dataBytes(export.folder()))
+                + (options.savesDisks() ? dataBytes(export.links()) : 0));
+        CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
         ExportedMemory exported = options.disksAlone()
                 ? null
                 : ExportedMemory.store(export.folder(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);

@@ -1,5 +1,4 @@
 package dev.stardust.vm.snapshot;
-import dev.stardust.vm.volume.HostTasks;
 
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.NativeFile;
@@ -15,6 +14,7 @@ import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.VmDirectories;
+import dev.stardust.vm.volume.HostTasks;
 import dev.stardust.vm.volume.VolumeHolds;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -66,10 +66,10 @@ public final class Snapshotter {
         private final WriterLease lease = chunks.store().lease();
         private final CompletableFuture<VolumeHolds.Hold> held;
         private final HostTasks.Task task;
-private final String vm;
+        private final String vm;
 
-Run(ResolvedSpec spec) {
-task = hostDisks.volumes().tasks().open(spec);
+        Run(ResolvedSpec spec) {
+            task = hostDisks.volumes().tasks().open(spec);
             vm = spec.name();
             held = CompletableFuture.supplyAsync(
                     () -> hostDisks.hold(spec.extras().volumes()), blocking);
@@ -78,7 +78,7 @@ task = hostDisks.volumes().tasks().open(spec);
         void finish() {
             var unused = held.thenAccept(VolumeHolds.Hold::close);
             lease.close();
-task.close();
+            task.close();
             runs.remove(vm, this);
             captured.complete(null);
             finished.complete(null);
@@ -173,8 +173,8 @@ task.close();
     }
 
     private Snapshot store(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, Run run) {
-try {
-return writer.writeExported(vm, export, options, parent, run.task.progress());
+        try {
+            return writer.writeExported(vm, export, options, parent, run.task.progress());
         } catch (IOException e) {
             throw new UncheckedIOException("cannot store the snapshot: " + e.getMessage(), e);
         }
@@ -270,8 +270,9 @@ return writer.writeExported(vm, export, options, parent, run.task.progress());
         return run.held
                 .thenCompose(held -> new BlockingTasks(blocking).get(() -> {
                     try {
-                        return writer.writeStopped(vm, options, links, () -> run.captured.complete(null), run.task.progress());
-} finally {
+                        return writer.writeStopped(
+                                vm, options, links, () -> run.captured.complete(null), run.task.progress());
+                    } finally {
                         delete(links);
                     }
                 }))

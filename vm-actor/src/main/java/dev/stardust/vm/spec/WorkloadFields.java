@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -11,6 +12,7 @@ final class WorkloadFields {
     private static final int MAX_ARGUMENTS = 256;
     private static final int MAX_VARIABLES = 256;
     private static final int MAX_TEXT = 4096;
+    private static final int MAX_COMMAND_BYTES = 64 << 10;
     static final int MAX_SECONDS = 3600;
     static final int MAX_RETRIES = 10_000;
     private static final int MAX_PORT = 65_535;
@@ -46,7 +48,26 @@ final class WorkloadFields {
                 .args(in.isList(ARGUMENTS) ? texts(in, ARGUMENTS) : null)
                 .setup(SetupFields.read(in));
         secrets.readFiles(in);
-        return workload.stored(secrets.uses()).build();
+        Workload read = workload.stored(secrets.uses()).build();
+        requireFits(in, read);
+        return read;
+    }
+
+    /** The image and the secrets may add more, which is known only when the command starts. */
+    private static void requireFits(FieldReader in, Workload workload) {
+        long bytes = Stream.of(
+                        workload.command().stream(),
+                        Stream.ofNullable(workload.args()).flatMap(List::stream),
+                        workload.variables().entrySet().stream().map(each -> each.getKey() + "=" + each.getValue()))
+                .flatMap(texts -> texts)
+                .mapToLong(text -> text.getBytes(StandardCharsets.UTF_8).length)
+                .sum();
+        if (bytes > MAX_COMMAND_BYTES) {
+            in.error(
+                    workload.variables().isEmpty() ? "command" : "env",
+                    "the command, its arguments and its variables have " + bytes + " bytes, but the limit is "
+                            + MAX_COMMAND_BYTES + ". Pass large values in 'files' or in a volume");
+        }
     }
 
     private static HealthCheck health(FieldReader in, SecretFields secrets) {

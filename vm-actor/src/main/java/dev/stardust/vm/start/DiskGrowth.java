@@ -1,7 +1,4 @@
 package dev.stardust.vm.start;
-import dev.stardust.vm.spec.Shape;
-import java.util.OptionalLong;
-import dev.stardust.vm.volume.LiveExtension;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DiskLayers;
@@ -10,12 +7,14 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.volume.LiveExtension;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletionException;
 
 /**
@@ -45,7 +44,7 @@ public final class DiskGrowth {
         DiskLayers layers = disks.layers(vm, disk, 0);
         ChunkId root = ChunkId.ofHex(largerManifest);
         if (!settledManifest(vm, disk).equals(largerManifest) && !extend(layers, disk, root, machine)) {
- disks.prepareGrowth(layers, root);
+            disks.prepareGrowth(layers, root);
             try {
                 machine.requestLong(DiskOps.GROW, new DiskOps.Layer(disk, 0))
                         .toCompletableFuture()

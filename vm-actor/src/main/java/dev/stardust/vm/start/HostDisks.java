@@ -1,5 +1,4 @@
 package dev.stardust.vm.start;
-import dev.stardust.chunk.volume.DiskExtension;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -10,6 +9,7 @@ import dev.stardust.chunk.memory.DiskCache;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.DeltaEncryption;
+import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.DiskUsage;

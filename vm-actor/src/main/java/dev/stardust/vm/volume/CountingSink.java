@@ -1,8 +1,8 @@
 package dev.stardust.vm.volume;
-import dev.stardust.cluster.background.TaskProgress;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.cluster.background.TaskProgress;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
@@ -17,15 +17,15 @@ public final class CountingSink implements ChunkSink {
 
     private final TaskProgress progress;
 
-public CountingSink(ChunkSink sink, TaskProgress progress) {
-this.progress = progress;
+    public CountingSink(ChunkSink sink, TaskProgress progress) {
+        this.progress = progress;
         this.sink = sink;
     }
 
     @Override
     public int put(ChunkId id, ByteBuffer raw) throws IOException {
         progress.advance(raw.remaining());
-int grown = sink.put(id, raw);
+        int grown = sink.put(id, raw);
         storedBytes.addAndGet(grown);
         return grown;
     }

@@ -1,11 +1,12 @@
 package dev.stardust.vm.volume;
-import java.util.List;
+
 import dev.stardust.cluster.background.TaskProgress;
-import java.util.stream.Stream;
-import java.util.Optional;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 
 /**
  * Lists the tasks that store a host's VMs and volumes as chunks, so that their requesters can follow and cancel them.

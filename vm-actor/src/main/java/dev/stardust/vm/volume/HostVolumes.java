@@ -1,5 +1,4 @@
 package dev.stardust.vm.volume;
-import dev.stardust.chunk.volume.DiskExtension;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -13,6 +12,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
@@ -83,7 +83,7 @@ public final class HostVolumes {
     private final ChunkTier chunks;
     private final DiskArrivals arrivals;
     private final VolumeHolds holds = new VolumeHolds();
-private final HostTasks tasks = new HostTasks();
+    private final HostTasks tasks = new HostTasks();
     private volatile VolumeIds ids = new VolumeIds(Optional::empty);
     private volatile Optional<HostMirrors> mirrors = Optional.empty();
 
@@ -139,10 +139,10 @@ private final HostTasks tasks = new HostTasks();
     }
 
     public HostTasks tasks() {
-return tasks;
-}
+        return tasks;
+    }
 
-/** Returns the operations that enlarge volumes in place. */
+    /** Returns the operations that enlarge volumes in place. */
     public VolumeGrowth growth() {
         return new VolumeGrowth(this, new DiskExtension(chunks, arrivals.maps()), ids);
     }

@@ -1,10 +1,4 @@
 package dev.stardust.vm.volume;
-import java.nio.file.Path;
-import java.util.stream.Stream;
-import java.nio.file.LinkOption;
-import java.nio.file.Files;
-import java.io.UncheckedIOException;
-import dev.stardust.chunk.volume.DiskUsage;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -13,10 +7,16 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.stream.Stream;
 
 /**
  * Turns the layers of a disk or volume that no longer change into chunks and a manifest. Methods block.

@@ -1,13 +1,13 @@
 package dev.stardust.vm.volume;
-import java.util.concurrent.CompletionException;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerException;
+
+import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.cluster.protocol.Causes;
-import java.time.Duration;
 import dev.stardust.vm.disk.DiskOps;
-import dev.stardust.chunk.volume.DiskExtension;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
+import java.util.concurrent.CompletionException;
 
 /** Asks a worker to apply a staged {@link DiskExtension}. Internal: not part of the supported API. */
 public final class LiveExtension {
@@ -15,7 +15,8 @@ public final class LiveExtension {
     private LiveExtension() {}
 
     /** Returns false if the worker is of an older version. Blocks. */
-    public static boolean apply(RemoteMachine machine, String serial, DiskLayers disk, long sizeBytes) throws IOException {
+    public static boolean apply(RemoteMachine machine, String serial, DiskLayers disk, long sizeBytes)
+            throws IOException {
         try {
             machine.requestLong(DiskOps.EXTEND, new DiskOps.Extend(serial, sizeBytes))
                     .toCompletableFuture()

@@ -1,5 +1,4 @@
 package dev.stardust.vm.volume;
-import java.util.List;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -9,6 +8,7 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -56,7 +56,11 @@ public final class VolumeContents {
         try (hold;
                 HostMirrors.Hold mirror = volumes.holdMirror(volume.name())) {
             boolean mirrored = volumes.hasMirror(volume.name()) && mirror.acquire();
-            if (mirrored || replicator.get().filter(replicas -> replicas.has(volume.name())).isEmpty()) {
+            if (mirrored
+                    || replicator
+                            .get()
+                            .filter(replicas -> replicas.has(volume.name()))
+                            .isEmpty()) {
                 volumes.lock(volume).close(); // Creates a missing volume.
                 volumes.growth().extendUnused(volume.name(), (long) volume.sizeMib() << 20);
                 return volume.content();
@@ -101,7 +105,8 @@ public final class VolumeContents {
         if (keepsContent) {
             try (HostTasks.Task task = volumes.tasks().open(List.of(HostTasks.Subject.ofVolume(name)))) {
                 task.progress().expect(LayerSealer.dataBytes(volumes.folder(name)));
-                wanted = volume.now(sealer.seal(volumes.layers(name), new CountingSink(ring, task.progress())).hex());
+                wanted = volume.now(sealer.seal(volumes.layers(name), new CountingSink(ring, task.progress()))
+                        .hex());
             }
             ring.sync();
         }

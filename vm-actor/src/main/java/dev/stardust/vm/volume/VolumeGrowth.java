@@ -1,15 +1,16 @@
 package dev.stardust.vm.volume;
-import dev.stardust.chunk.volume.ExtentMap;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.chunk.volume.DiskLayers;
-import dev.stardust.vm.mirror.RegionLayout;
-import java.util.Optional;
+
 import dev.stardust.chunk.volume.DiskExtension;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.DirtyRegionFile;
+import dev.stardust.vm.mirror.RegionLayout;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.util.Optional;
 
 /**
  * Enlarges volumes without copying their data. The standbys of a mirror follow when its primary next greets them. The
@@ -70,8 +71,8 @@ public final class VolumeGrowth {
         }
         Optional<VolumeEntry> entry = ids.confirmed().get().map(all -> all.get(volume.name()));
         DiskLayers layers = copy.layers();
-boolean mayBeInSnapshot = layers.top() > layers.ground();
-if (!mayBeInSnapshot && entry.isPresent() && (long) entry.get().sizeMib() << 20 > sizeBytes(volume.name())) {
+        boolean mayBeInSnapshot = layers.top() > layers.ground();
+        if (!mayBeInSnapshot && entry.isPresent() && (long) entry.get().sizeMib() << 20 > sizeBytes(volume.name())) {
             volumes.lock(volume).close(); // Waits for a stopped machine to release it.
             extendUnused(volume.name(), (long) entry.get().sizeMib() << 20);
         }

@@ -1,12 +1,11 @@
 package dev.stardust.vm.worker;
-import dev.stardust.cluster.background.Background;
-import java.util.concurrent.atomic.AtomicLong;
-import dev.stardust.cluster.background.Watchdog;
 
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Watchdog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.Machine;
@@ -22,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The node's proxy for a machine in a worker process. It stays valid across reconnections and moves, and every call

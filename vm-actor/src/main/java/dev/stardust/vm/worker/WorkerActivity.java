@@ -1,13 +1,15 @@
 package dev.stardust.vm.worker;
+
 import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;
 import java.io.IOException;
-import java.util.List;
-import java.nio.file.Path;
-import java.util.stream.Stream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.io.UncheckedIOException;
-import dev.stardust.vm.process.RunsIn;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Counts the MiB that a worker and its children read, write or allocate, also for the worker's other VMs. The kernel
@@ -38,7 +40,9 @@ final class WorkerActivity {
         if (lastBytes >= 0) {
             mib += Math.abs(bytes - lastBytes) >> 20;
             // A sync changes no counter of its process.
-            mib += processes.stream().anyMatch(WorkerActivity::waitsForDisk) ? (writtenBytes - lastWrittenBytes) >> 20 : 0;
+            mib += processes.stream().anyMatch(WorkerActivity::waitsForDisk)
+                    ? (writtenBytes - lastWrittenBytes) >> 20
+                    : 0;
         }
         lastBytes = bytes;
         lastWrittenBytes = writtenBytes;

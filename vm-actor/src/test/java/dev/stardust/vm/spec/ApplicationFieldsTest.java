@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests the fields for dependencies, jobs, secrets and the volumes of replicas, and YAML's anchors. */
@@ -53,6 +54,15 @@ final class ApplicationFieldsTest {
         assertRefused("nesting depth", deep.toString());
         assertRefused("d.yaml:2:10: the alias has no anchor", "vms: &a [*a]");
         assertRefused("merge key", "vms: [{<<: 1}]");
+    }
+
+    @Test
+    void refusesVariablesThatNoGuestCouldReceive() {
+        String variables = IntStream.range(0, 17)
+                .mapToObj(i -> "V" + i + ": " + "x".repeat(4000))
+                .collect(Collectors.joining(", "));
+
+        assertRefused("but the limit is 65536", "vms: [{name: a, image: b, env: {" + variables + "}}]");
     }
 
     @Test

@@ -1,30 +1,31 @@
 package dev.stardust.chaos.bench.sizes;
-import dev.stardust.ops.resource.Uploads.State;
-import dev.stardust.chunk.chunk.StoredChunk;
-import dev.stardust.chunk.s3.BackupStore;
-import dev.stardust.chunk.s3.BackupDigests;
-import dev.stardust.chunk.s3.BucketBackup;
-import dev.stardust.chunk.s3.PackRepository;
-import dev.stardust.chunk.s3.CollectionFence;
-import java.nio.file.NoSuchFileException;
-import java.util.Set;
-import java.util.Optional;
-import java.util.ArrayList;
-import java.util.Random;
-import java.io.InputStream;
-import java.util.stream.Stream;
+
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.s3.BucketUrl;
-import java.util.List;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Arrays;
-import dev.stardust.chunk.s3.Bucket;
-import java.io.IOException;
-import java.time.Instant;
-import dev.stardust.chunk.store.ChunkStore;
-import java.util.Comparator;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.s3.BackupDigests;
+import dev.stardust.chunk.s3.BackupStore;
+import dev.stardust.chunk.s3.Bucket;
+import dev.stardust.chunk.s3.BucketBackup;
+import dev.stardust.chunk.s3.BucketUrl;
+import dev.stardust.chunk.s3.CollectionFence;
+import dev.stardust.chunk.s3.PackRepository;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.ops.resource.Uploads.State;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /** A bucket in a local directory, which only one process uses. It therefore needs no fence against garbage collection. */
 record DirectoryBucket(Path directory) implements Bucket, CollectionFence, BackupDigests {
@@ -93,7 +94,8 @@ record DirectoryBucket(Path directory) implements Bucket, CollectionFence, Backu
     public List<Item> list(String prefix) throws IOException {
         try (Stream<Path> files = Files.walk(Files.createDirectories(directory))) {
             return files.filter(Files::isRegularFile)
-                    .map(file -> new Item(directory.relativize(file).toString(), file.toFile().length()))
+                    .map(file -> new Item(
+                            directory.relativize(file).toString(), file.toFile().length()))
                     .filter(item -> item.key().startsWith(prefix))
                     .sorted(Comparator.comparing(Item::key))
                     .toList();

@@ -1,17 +1,4 @@
 package dev.stardust.chaos.bench.sizes;
-import dev.stardust.chunk.volume.DiskChunks;
-import dev.stardust.vm.mirror.DirtyRegionFile;
-import dev.stardust.chunk.volume.DeltaVolume;
-import dev.stardust.chunk.volume.DiskSeed;
-import dev.stardust.vm.mirror.RegionLayout;
-import java.util.Map;
-import dev.stardust.vm.mirror.CopyPaths;
-import dev.stardust.chunk.volume.DiskExtension;
-import dev.stardust.vm.mirror.DiskCopy;
-import java.util.Arrays;
-import java.util.BitSet;
-import java.util.HashMap;
-import dev.stardust.chunk.volume.DirtyBlocks;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -22,26 +9,36 @@ import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Marking;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.volume.DedupBatch;
+import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DirtyBlocks;
+import dev.stardust.chunk.volume.DiskChunks;
+import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.DiskSeed;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.OverlaySealer;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.mirror.CopyPaths;
+import dev.stardust.vm.mirror.DirtyRegionFile;
+import dev.stardust.vm.mirror.DiskCopy;
+import dev.stardust.vm.mirror.RegionLayout;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
-import java.lang.management.MemoryType;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
+import java.util.Map;
 import java.util.Random;
 
 /**
  * Takes one generated disk through the steps of a host, in a JVM of its own. Its extents repeat a few chunks in a random
- * order, so its manifest and its maps have their real size. 
+ * order, so its manifest and its maps have their real size.
  */
 final class GeneratedDisk {
     /** The average size of a chunk of real data. */
@@ -56,12 +53,10 @@ final class GeneratedDisk {
     private final SegmentReader segments;
     private final long dataBytes;
     private final Map<Long, byte[]> changes = new HashMap<>();
-private final Roots roots = new Roots();
+    private final Roots roots = new Roots();
     private SharedMaps maps;
     private ChunkId root;
     private MachineDisk disk;
-
-    
 
     private GeneratedDisk(Path folder, ChunkStore store, SegmentReader segments, long dataBytes) {
         this.folder = folder;
@@ -94,13 +89,12 @@ private final Roots roots = new Roots();
         Steps.measure("move to a host that has the chunks", this::migrate);
         Steps.measure("new standby on a host that has the chunks", this::replicate);
         maps = new SharedMaps(store);
-        Steps.measure("start after a restart of the node", () -> start("restarted").close());
+        Steps.measure(
+                "start after a restart of the node", () -> start("restarted").close());
         Steps.measure("garbage collection", this::collect);
         readBack(disk);
         disk.close();
     }
-
-
 
     private void generate() throws IOException {
         List<ChunkId> chunks = new ArrayList<>();
@@ -149,8 +143,8 @@ private final Roots roots = new Roots();
             random.nextBytes(content);
             buffer.buffer().put(0, content);
             long offset = random.nextLong(dataBytes >> 20) << 20;
-disk.write(offset, buffer.address(), content.length);
-changes.put(offset, content.clone());
+            disk.write(offset, buffer.address(), content.length);
+            changes.put(offset, content.clone());
         }
         disk.flush();
     }

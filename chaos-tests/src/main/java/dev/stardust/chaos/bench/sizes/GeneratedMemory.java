@@ -1,18 +1,19 @@
 package dev.stardust.chaos.bench.sizes;
+
 import dev.stardust.chunk.arrival.ArrivingFile;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.util.List;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.vm.snapshot.ParentMemory;
-import java.nio.file.Path;
-import java.io.IOException;
 import dev.stardust.chunk.manifest.PageRuns;
-import dev.stardust.chunk.manifest.ScratchFile;
 import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.manifest.ScratchFile;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.vm.snapshot.ParentMemory;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Random;
 
 /** Takes the saved memory of a guest through a node's steps, in a JVM of its own. Its windows repeat a few chunks. */

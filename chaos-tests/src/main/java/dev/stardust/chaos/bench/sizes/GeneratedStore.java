@@ -1,15 +1,16 @@
 package dev.stardust.chaos.bench.sizes;
-import dev.stardust.chunk.manifest.Manifest;
+
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.s3.PackRepository;
-import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import dev.stardust.chunk.manifest.ScratchFile;
-import java.io.IOException;
+import dev.stardust.chunk.s3.PackRepository;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Marking;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
 
 /**
  * Takes a chunk store through the steps whose work grows with its number of chunks, in a JVM of its own. It has as many
@@ -80,7 +81,8 @@ final class GeneratedStore {
             after.keep(before, kept, offset).add(offset, CHUNK_BYTES, store.put(content(chunks + place)));
             kept = offset + CHUNK_BYTES;
         }
-        root = ManifestStore.writeChanges(after.keep(before, kept, before.sizeBytes()).build(), before, store);
+        root = ManifestStore.writeChanges(
+                after.keep(before, kept, before.sizeBytes()).build(), before, store);
         store.sync();
     }
 
@@ -89,7 +91,8 @@ final class GeneratedStore {
         ManifestStore.forEach(root, store, marking::keep);
         marking.free();
         Manifest disk = ManifestStore.read(root, store);
-        if (!store.has(disk.id(disk.count() - 1)) || store.has(Blake3.hash(content(chunks * 3 / 4).array()))) {
+        if (!store.has(disk.id(disk.count() - 1))
+                || store.has(Blake3.hash(content(chunks * 3 / 4).array()))) {
             throw new IOException("the garbage collection has freed the wrong chunks");
         }
     }

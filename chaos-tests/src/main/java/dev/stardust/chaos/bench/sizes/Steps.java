@@ -1,14 +1,15 @@
 package dev.stardust.chaos.bench.sizes;
+
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
-import java.nio.file.Files;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.Locale;
-import java.nio.file.Path;
-import java.io.IOException;
 import java.lang.management.MemoryType;
-import dev.stardust.cluster.background.Lane;
-import dev.stardust.cluster.background.Background;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Measures the steps of a generated subject, and prints each one's name, seconds, peak heap and peak memory in MiB. */
 final class Steps {

@@ -129,7 +129,8 @@ public final class JobCommand {
                 job = client.askWith("waitMs=" + WAIT_MS, Api.JOB, null, job.job());
             }
             if (job.state().equals("done")) {
-                throw new CliException(CliException.CONFLICT, "job " + job.job() + " finished before it could be cancelled");
+                throw new CliException(
+                        CliException.CONFLICT, "job " + job.job() + " finished before it could be cancelled");
             }
             return job;
         }

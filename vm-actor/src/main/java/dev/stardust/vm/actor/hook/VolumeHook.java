@@ -73,9 +73,9 @@ record VolumeHook(HostServices host) implements VmHook {
     public void prepare(Preparation machine) throws IOException {
         for (VolumeMount volume : machine.spec.extras().volumes()) {
             if (StartSource.of(machine.spec).isColdBoot()) {
-volumes().growth().catchUp(volume);
-}
-machine.disks.add(volumes().disk(volume));
+                volumes().growth().catchUp(volume);
+            }
+            machine.disks.add(volumes().disk(volume));
         }
     }
 

@@ -1,5 +1,4 @@
 package dev.stardust.vm.actor.host;
-import dev.stardust.vm.actor.VolumeOrder;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -30,6 +29,7 @@ import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.actor.lifecycle.ChangeOperations;
 import dev.stardust.vm.actor.lifecycle.LifecycleOperations;
 import dev.stardust.vm.actor.lifecycle.MigrationOperations;

@@ -1,29 +1,29 @@
 package dev.stardust.vm.actor.lifecycle;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.actor.VolumeOrder;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.Optional;
-import dev.stardust.vm.hotplug.VolumeExtension;
 
 import dev.stardust.cluster.background.BlockingTasks;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.actor.lifecycle.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.hotplug.LiveVm;
 import dev.stardust.vm.hotplug.Reconfiguration;
 import dev.stardust.vm.hotplug.RestartReasons;
+import dev.stardust.vm.hotplug.VolumeExtension;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.start.HostDisks;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /**
@@ -150,7 +150,10 @@ public record ChangeOperations(VmContext vm) {
                 result -> reply.accept(
                         result.ok()
                                 ? new VmReply(vm.name, null, remark.get())
-                                : VmReply.failed(vm.name, result.code(), "cannot resize volume " + order.volume() + ": " + result.message())));
+                                : VmReply.failed(
+                                        vm.name,
+                                        result.code(),
+                                        "cannot resize volume " + order.volume() + ": " + result.message())));
     }
 
     /** A VM that has a balloon, or cannot get one, need not wait for other operations. */

@@ -1,19 +1,19 @@
 package dev.stardust.vm.actor.lifecycle;
-import dev.stardust.vm.volume.HostTasks;
-import java.time.Duration;
-import dev.stardust.vm.actor.LocalVmHost;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.BaseSaver.Saved;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.lifecycle.SleepOperations.Need;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.volume.HostTasks;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -28,7 +28,7 @@ import java.util.function.Supplier;
 public record SnapshotOperations(VmContext vm) {
     private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
 
-private BaseSaver saver() {
+    private BaseSaver saver() {
         return vm.services.snapshots();
     }
 
@@ -131,7 +131,7 @@ private BaseSaver saver() {
     /** The reply does not wait until the VM's disks are rebased onto the new chunks, but the operation does. */
     private void track(Operation operation, CompletionStage<Saved> saved, Consumer<Saved> reply) {
         saver().goesOn(vm.name).thenRun(() -> vm.later(() -> operation.become(OperationKind.STORE)));
-vm.after(PROGRESS_INTERVAL, () -> showProgress(operation));
+        vm.after(PROGRESS_INTERVAL, () -> showProgress(operation));
         saved.whenComplete((result, failure) -> vm.later(() -> {
             operation.become(OperationKind.STORE);
             operation.hide();
@@ -145,7 +145,11 @@ vm.after(PROGRESS_INTERVAL, () -> showProgress(operation));
         if (operation.ended().toCompletableFuture().isDone() || !(vm.services.host() instanceof LocalVmHost host)) {
             return;
         }
-        host.services().disks().volumes().tasks().find(HostTasks.Subject.ofVm(vm.name))
+        host.services()
+                .disks()
+                .volumes()
+                .tasks()
+                .find(HostTasks.Subject.ofVm(vm.name))
                 .filter(task -> task.totalBytes() > 0)
                 .ifPresent(task -> operation.describe(
                         operation.kind().activity() + ", " + 100 * task.doneBytes() / task.totalBytes() + "%"));

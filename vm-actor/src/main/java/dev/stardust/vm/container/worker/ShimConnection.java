@@ -1,6 +1,4 @@
 package dev.stardust.vm.container.worker;
-import java.nio.ByteOrder;
-import java.util.Arrays;
 
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.libc.Libc;
@@ -9,8 +7,10 @@ import dev.stardust.hypervisor.libc.Threads;
 import dev.stardust.hypervisor.machine.MachineException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -36,7 +36,7 @@ final class ShimConnection implements AutoCloseable {
         POWER_BUTTON('b'),
         STATISTICS('s'),
         GROW('g'),
-KILL('k');
+        KILL('k');
 
         private final byte code;
 
@@ -49,7 +49,8 @@ KILL('k');
     private final ConsoleBackend console;
     private final CompletableFuture<Optional<Integer>> exit = new CompletableFuture<>();
     private final BlockingQueue<String> responses = new LinkedBlockingQueue<>();
-    private final ByteBuffer request = ByteBuffer.allocateDirect(1 + 2 * Long.BYTES).order(ByteOrder.nativeOrder());
+    private final ByteBuffer request =
+            ByteBuffer.allocateDirect(1 + 2 * Long.BYTES).order(ByteOrder.nativeOrder());
     private volatile long pid;
 
     // Guarded by request.

@@ -1,5 +1,4 @@
 package dev.stardust.vm.export.worker;
-import dev.stardust.vm.disk.MountedDisks;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.DiskOps.Layer;
+import dev.stardust.vm.disk.MountedDisks;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.export.DiskSharingOp;
 import dev.stardust.vm.worker.HostedMachine;
@@ -41,13 +41,19 @@ final class DiskLayerOps {
         return Map.ofEntries(
                 op(DiskOps.PREPARE, all((disk, none) -> disk.prepareFreeze())),
                 op(DiskOps.FLUSH, all((disk, none) -> disk.flush())),
-                op(DiskOps.DEDUP_SELECT, (args, vm, events) -> select(WorkerCodec.fromTree(args, DiskOps.Select.class), vm)),
-                op(DiskOps.DEDUP_COMMIT, (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm)),
+                op(
+                        DiskOps.DEDUP_SELECT,
+                        (args, vm, events) -> select(WorkerCodec.fromTree(args, DiskOps.Select.class), vm)),
+                op(
+                        DiskOps.DEDUP_COMMIT,
+                        (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm)),
                 op(DiskOps.ENCRYPT, (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm))),
                 op(DiskSharingOp.NAME, (args, vm, events) -> DiskSharingHandler.handle(args, vm)),
                 op(DiskOps.GROW, one((disk, none) -> disk.grow())),
-                op(DiskOps.EXTEND, growth((request, vm) -> named(vm, request.serial()).extend(request.sizeBytes()))),
-                op(DiskOps.GROW_MOUNT, growth((request, vm) -> ((MountedDisks) vm.machine()).grow(request.serial(), request.sizeBytes()))),
+                op(DiskOps.EXTEND, growth((request, vm) -> named(vm, request.serial())
+                        .extend(request.sizeBytes()))),
+                op(DiskOps.GROW_MOUNT, growth((request, vm) -> ((MountedDisks) vm.machine())
+                        .grow(request.serial(), request.sizeBytes()))),
                 op(DiskOps.REBASE, one(DiskLayerOps::rebase)),
                 op(DiskOps.THAW, one(MachineDisk::thaw)));
     }
@@ -85,7 +91,7 @@ final class DiskLayerOps {
         return CompletableFuture.supplyAsync(() -> {
             try {
                 return WorkerCodec.toTree(step.on(named(vm, serial).deduplication()));
-} catch (IOException e) {
+            } catch (IOException e) {
                 throw WorkerException.of("cannot deduplicate disk " + serial + " of VM " + vm.name(), e);
             }
         });

@@ -1,6 +1,4 @@
 package dev.stardust.vm.mirror.host;
-import dev.stardust.chunk.volume.DiskExtension;
-import dev.stardust.cluster.background.BlockingTasks;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -11,12 +9,14 @@ import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.chunk.volume.DeltaEncryption;
+import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.mirror.CopyPaths;

@@ -139,10 +139,10 @@ final class HostMirror {
     }
 
     long progress() {
-return progress.get();
-}
+        return progress.get();
+    }
 
-void usedBy(String vm) {
+    void usedBy(String vm) {
         role.writer = vm;
     }
 
