@@ -1,4 +1,6 @@
 package dev.stardust.scheduler.host;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.volume.HostTasks;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -142,11 +144,7 @@ public final class Caretaker implements AutoCloseable {
                 clear = clear.thenCompose(done -> delete(vm, volume));
             }
         }
-        return clear.thenCompose(done -> hosts.tell(
-                        host,
-                        vm,
-                        ACT_TIMEOUT,
-                        told -> new HostActor.StartVm(
+        return clear.thenCompose(done -> new LongRequests(hosts, picture, host, HostTasks.Subject.ofVm(vm)).<VmReply>ask(ACT_TIMEOUT, "starting VM " + vm, told -> new HostActor.StartVm(
                                 vm, spec, picture.placed(vm).epoch(), told)))
                 .thenAccept(VmReply::orThrow);
     }

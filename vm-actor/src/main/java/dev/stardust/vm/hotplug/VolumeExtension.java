@@ -1,4 +1,5 @@
 package dev.stardust.vm.hotplug;
+import dev.stardust.vm.driver.Capability;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.disk.DiskOps;
@@ -30,7 +31,7 @@ public record VolumeExtension(LiveVm vm, VolumeMount volume) {
 
     private String growFileSystem(long sizeBytes) {
         String serial = volume.serial();
-        if (vm.spec().hypervisor() == Hypervisor.CONTAINER) {
+        if (!vm.spec().hypervisor().driver().has(Capability.RAW_DISKS)) {
             LiveVm.await(vm.machine().request(DiskOps.GROW_MOUNT, new DiskOps.Extend(serial, sizeBytes), vm.timeout));
             return "";
         }

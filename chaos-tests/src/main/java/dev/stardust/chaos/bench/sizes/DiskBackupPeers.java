@@ -12,7 +12,8 @@ record DiskBackupPeers(Path directory) {
     /** borg skips holes only with its fixed chunker. */
     private static final String BORG = "borg create --sparse --chunker-params fixed,4194304 -C zstd,3 borg::";
 
-    private static final String RESTIC = "restic backup -q -r restic disk";
+    /** restic would read and hash every hole, which takes 25 minutes for 100 GiB. tar leaves them out. */
+    private static final String RESTIC = "tar -cS disk | restic backup -q -r restic --stdin";
 
     Path disk() {
         return directory.resolve("disk");

@@ -54,8 +54,8 @@ final class RealPart {
                 .add(("Three nodes with TLS and default settings. A container's volume of 100 GiB holds the files of a"
                                 + " PostgreSQL database, of which 10 MiB change before each step. Stardust backs up"
                                 + " to S3Proxy on loopback; its figures are from %d rounds after a first one. borg"
-                                + " and restic back up the exported sparse disk to a local directory, and their"
-                                + " second backup is timed.")
+                                + " and restic back up the exported sparse disk to a local directory, restic through"
+                                + " 'tar --sparse'. Their second backup is timed.")
                         .formatted(ROUNDS));
         try (Teardown teardown = new Teardown()) {
             DatabaseCluster cluster = DatabaseCluster.start(teardown);
