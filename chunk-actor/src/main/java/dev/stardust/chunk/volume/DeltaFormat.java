@@ -126,7 +126,7 @@ final class DeltaFormat {
         return PAGE_BYTES * (1 + 2L * mapPages(sizeBytes));
     }
 
-    /** Writes the header, and sets the file's length. */
+    /** Writes the header, and sets the file's length. The header of a grown file is then durable. */
     static void writeHeader(NativeFile file, Header header) throws IOException {
         NativeBuffer page = new NativeBuffer(PAGE_BYTES);
         ByteBuffer b = page.buffer();
@@ -150,6 +150,11 @@ final class DeltaFormat {
         }
         b.putInt(HEADER_CRC_AT, crc(b, HEADER_CRC_AT)); // Older versions check it before the version.
         try {
+            if (header.hasGrown()) {
+                // The former header stays valid until this sector replaces it, so its checksum must not change earlier.
+                file.write(0, page.address(), SECTOR_BYTES);
+                file.sync();
+            }
             file.write(0, page.address(), PAGE_BYTES);
         } finally {
             Reference.reachabilityFence(page);

@@ -446,7 +446,6 @@ public final class DeltaVolume implements Volume {
         try {
             file.sync();
             DeltaFormat.writeHeader(file, larger);
-            file.sync();
         } catch (IOException e) {
             failure = e; // It is unknown which layout counts.
             throw e;

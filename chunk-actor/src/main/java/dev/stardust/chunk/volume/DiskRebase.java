@@ -41,9 +41,14 @@ public final class DiskRebase {
         if (sizeBytes.isPresent()) {
             extension.apply(disk, sizeBytes.getAsLong());
         } else {
-            prepare(disk, root, chunks, maps);
-            finish(disk.extents(), disk.delta());
+            copyOnto(disk, root, chunks, maps);
         }
+    }
+
+    /** Like {@link #onto}, but always copies. */
+    public static void copyOnto(DiskLayers disk, ChunkId root, ChunkTier chunks, SharedMaps maps) throws IOException {
+        prepare(disk, root, chunks, maps);
+        finish(disk.extents(), disk.delta());
     }
 
     /** Writes and commits the new files, and leaves the old ones in place. */

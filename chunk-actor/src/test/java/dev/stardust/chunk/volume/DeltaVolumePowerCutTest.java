@@ -1,4 +1,7 @@
 package dev.stardust.chunk.volume;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import dev.stardust.vm.worker.FileTree;
+import dev.stardust.chunk.store.NativeFile;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -17,6 +20,45 @@ import net.jqwik.api.constraints.IntRange;
 class DeltaVolumePowerCutTest {
     private static final int SECTOR = 512;
     private static final int SECTORS = 8 * 24;
+
+    @Property(tries = 120, seed = "1")
+    void aPowerCutDuringAGrowthLeavesEitherSizeWithAllData(
+            @ForAll long seed, @ForAll @IntRange(max = 11) int calls) throws IOException {
+        Path folder = Files.createTempDirectory("powercut");
+        Path file = folder.resolve("before");
+        Path after = folder.resolve("after");
+        byte[] data = Disks.random(seed, 4096);
+        try (DeltaVolume volume = DeltaVolume.open(file, Disks.ofBytes(new byte[8192]), Disks.BASE_ID)) {
+            Disks.write(volume, 4096, data);
+        }
+        PowerCutFile[] disk = new PowerCutFile[1];
+        DeltaVolume volume = DeltaVolume.open(file, Disks.ofBytes(new byte[8192]), Disks.BASE_ID, path -> {
+            disk[0] = new PowerCutFile(path, calls);
+            return disk[0];
+        });
+        long acknowledged = 8192;
+        try {
+            while (true) {
+                volume.growFile(acknowledged + 4096, Disks.BASE_ID);
+                acknowledged += 4096;
+            }
+        } catch (IOException powerIsOut) {
+            disk[0].afterwards(after, new Random(seed));
+        }
+        long length = disk[0].size();
+        disk[0].close();
+        try (NativeFile restored = NativeFile.openWrite(after)) {
+            restored.truncate(length); // The simulation covers only writes.
+        }
+
+        int sizeBytes = (int) DeltaFormat.header(after).sizeBytes();
+        try (DeltaVolume reopened = DeltaVolume.open(after, Disks.ofBytes(new byte[sizeBytes]), Disks.BASE_ID)) {
+            assertTrue(sizeBytes == acknowledged || sizeBytes == acknowledged + 4096, sizeBytes + " bytes");
+            assertArrayEquals(data, Disks.read(reopened, 4096, 4096));
+        } finally {
+            FileTree.delete(folder);
+        }
+    }
 
     @Property(tries = 150, seed = "1")
     void afterAPowerCutEverySectorHoldsWhatWasFlushedOrWrittenSince(

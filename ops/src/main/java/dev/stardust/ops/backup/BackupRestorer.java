@@ -346,13 +346,15 @@ public final class BackupRestorer {
         VolumeEntry volume = saved.entry().movedTo(hosts.get(saved.entry().host()));
         VolumeEntry unfilled = new VolumeEntry(
                 volume.host(), volume.sizeMib(), saved.content(), true, volume.replicated(), volume.mountable());
-        replaceVolume(name, null, unfilled);
+        // With the id, the host keeps the files of an earlier namesake. A repeated restore continues with its first id.
+        replaceVolume(name, null, unfilled.withId(volume.id()));
         Picture picture = current();
-        if (unfilled.equals(picture.volumes().get(name))) {
-            await(contents.send(picture, VolumeOrder.Verb.REPLACE, name, unfilled, saved.content()))
+        VolumeEntry begun = picture.volumes().get(name);
+        if (begun != null && unfilled.equals(begun.withId(null))) {
+            await(contents.send(picture, VolumeOrder.Verb.REPLACE, name, begun, saved.content()))
                     .reply()
                     .orThrow();
-            replaceVolume(name, unfilled, volume);
+            replaceVolume(name, begun, begun.id() == null ? volume : volume.withId(begun.id()));
         }
     }
 

@@ -57,10 +57,12 @@ public record ProgressMeter(HostServices host) {
         return host.mirrors().map(all -> all.progress(name)).orElse(0L);
     }
 
-    /** A start may first need copies of the VM's disks, and its saved memory. */
+    /** A start may first have to grow or fetch the VM's disks, and to fetch its saved memory. */
     private long ofVm(String name) {
-        long activity =
-                host.workers().machine(name).map(RemoteMachine::progress).orElse(0L);
+        long activity = host.workers()
+                .machine(name)
+                .map(RemoteMachine::progress)
+                .orElseGet(() -> LayerSealer.dataBytes(host.directory(name)));
         try {
             Optional<ResolvedSpec> spec = host.records().spec(name);
             if (spec.isPresent()) {

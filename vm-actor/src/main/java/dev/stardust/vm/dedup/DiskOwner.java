@@ -1,4 +1,5 @@
 package dev.stardust.vm.dedup;
+import java.time.Duration;
 
 import dev.stardust.chunk.volume.DedupBatch;
 import dev.stardust.chunk.volume.DiskDeduplication;
@@ -26,6 +27,9 @@ interface DiskOwner {
     }
 
     record Worker(RemoteMachine machine, String serial, long idleMs) implements DiskOwner {
+/** A batch has a bounded size, and garbage collection waits for it. The worker also flushes the disk. */
+private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
 
         @Override
         public DedupBatch select(long maxBytes) {
@@ -40,7 +44,7 @@ interface DiskOwner {
 
         private <T> T ask(String operation, Object arguments, Class<T> response) {
             return WorkerCodec.fromTree(
-                    machine.requestLong(operation, arguments)
+                    machine.request(operation, arguments, TIMEOUT)
                             .toCompletableFuture()
                             .join(),
                     response);

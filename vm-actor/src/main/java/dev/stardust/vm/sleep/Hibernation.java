@@ -60,7 +60,7 @@ public record Hibernation(
     }
 
     private static void ask(RemoteMachine machine, String operation, Object arguments) {
-        machine.requestLong(operation, arguments).toCompletableFuture().join();
+        machine.requestWhilePaused(operation, arguments).toCompletableFuture().join();
     }
 
     public static void pause(RemoteMachine machine) {

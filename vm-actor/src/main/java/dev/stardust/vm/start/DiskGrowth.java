@@ -34,7 +34,7 @@ public final class DiskGrowth {
     /**
      * Grows a disk unless it has grown already, and returns its size in bytes. The caller excludes snapshots and
      * migrations, and then records the disk with this manifest and without {@link ResolvedSpec.Disk#wanted}. After a
-     * failure, the disk is unchanged.
+     * failure, the disk is unchanged, unless the worker did not respond and extends it later.
      */
     public long grow(ResolvedSpec vm, int disk, String largerManifest, RemoteMachine machine) throws IOException {
         String failed = "cannot grow disk " + disk + " of VM " + vm.name() + ": ";
@@ -43,16 +43,16 @@ public final class DiskGrowth {
         }
         DiskLayers layers = disks.layers(vm, disk, 0);
         ChunkId root = ChunkId.ofHex(largerManifest);
-        if (!settledManifest(vm, disk).equals(largerManifest) && !extend(layers, disk, root, machine)) {
-            disks.prepareGrowth(layers, root);
-            try {
+        try {
+            if (!settledManifest(vm, disk).equals(largerManifest) && !extend(layers, disk, root, machine)) {
+                disks.prepareGrowth(layers, root);
                 machine.requestLong(DiskOps.GROW, new DiskOps.Layer(disk, 0))
                         .toCompletableFuture()
                         .join();
-            } catch (CompletionException e) {
-                if (!settledManifest(vm, disk).equals(largerManifest)) {
-                    throw new IOException(failed + Causes.text(e), e);
-                }
+            }
+        } catch (CompletionException | IOException e) {
+            if (!settledManifest(vm, disk).equals(largerManifest)) {
+                throw new IOException(failed + Causes.text(e), e);
             }
         }
         DiskRebase.settle(layers);
@@ -61,12 +61,12 @@ public final class DiskGrowth {
     }
 
     private boolean extend(DiskLayers layers, int disk, ChunkId root, RemoteMachine machine) throws IOException {
-        OptionalLong sizeBytes = disks.extension().stage(layers, root);
+        OptionalLong sizeBytes = disks.mayExtend(layers) ? disks.extension().stage(layers, root) : OptionalLong.empty();
         return sizeBytes.isPresent() && LiveExtension.apply(machine, Shape.disk(disk), layers, sizeBytes.getAsLong());
     }
 
     /**
-     * Cancels any growth that a killed node left running, and returns the spec with the disks as they are. A grown disk
+     * Cancels any copy that a killed node left running, and returns the spec with the disks as they are. A grown disk
      * keeps its former manifest as {@code wanted}, so that the repeated request still notifies the guest.
      */
     public ResolvedSpec recover(ResolvedSpec vm) throws IOException {

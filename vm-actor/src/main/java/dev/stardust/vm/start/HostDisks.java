@@ -1,4 +1,5 @@
 package dev.stardust.vm.start;
+import dev.stardust.vm.catalog.HostEntry;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -222,7 +223,12 @@ public final class HostDisks {
             return;
         }
         try {
-            DiskRebase.onto(layers(folder, disk), ChunkId.ofHex(wanted), chunks, maps());
+            DiskLayers layers = layers(folder, disk);
+            if (mayExtend(layers)) {
+                DiskRebase.onto(layers, ChunkId.ofHex(wanted), chunks, maps());
+            } else {
+                DiskRebase.copyOnto(layers, ChunkId.ofHex(wanted), chunks, maps());
+            }
         } catch (IOException e) {
             List<String> manifests = new ArrayList<>();
             for (int i = 0; i < spec.disks().size(); i++) {
@@ -329,6 +335,11 @@ public final class HostDisks {
     void grown(DiskLayers disk) throws IOException {
         Path extents = disk.extents(disk.ground());
         arrivals.add(extents, SharedMaps.rootOf(extents));
+    }
+
+    /** An extension leaves an overlay smaller than its disk, which an older host would refuse in a migration. */
+    boolean mayExtend(DiskLayers disk) throws IOException {
+        return OverlayFiles.active(disk).isEmpty() || volumes.allHostsHaveLevel(HostEntry.SIZES_LEVEL);
     }
 
     DiskExtension extension() {

@@ -1,4 +1,6 @@
 package dev.stardust.vm.worker;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.HostFacts;
 
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
@@ -29,7 +31,12 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 @RunsIn(NODE)
 public final class RemoteMachine implements Machine {
-    private static final Duration STALL_LIMIT = Duration.ofMinutes(2);
+    /** Only Linux shows a worker's activity. Elsewhere the limit counts from the start. */
+    private static final Duration STALL_LIMIT = HostSystem.IS_LINUX ? Duration.ofMinutes(2) : Duration.ofHours(2);
+
+    private static final Duration MIN_HOLD_LIMIT = Duration.ofMinutes(10);
+    private static final int SLOW_DISK_MIB_PER_S = 32;
+
     private static final Duration NO_TIMEOUT = Duration.ofDays(30);
 
     private final AtomicLong progress = new AtomicLong();
@@ -165,12 +172,23 @@ public final class RemoteMachine implements Machine {
      * worker has moved no data for two minutes. Internal: not part of the supported API.
      */
     public CompletionStage<JsonNode> requestLong(String op, Object args) {
+        return requestLong(op, args, NO_TIMEOUT);
+    }
+
+    /**
+     * Like {@link #requestLong}, while the guest is paused. The worker's other VMs could hide a stall, so it also times out
+     * once a slow disk would have written all of the host's memory. Internal: not part of the supported API.
+     */
+    public CompletionStage<JsonNode> requestWhilePaused(String op, Object args) {
+        return requestLong(op, args, MIN_HOLD_LIMIT.plusSeconds(HostFacts.memoryShareMib(SLOW_DISK_MIB_PER_S)));
+    }
+
+    private CompletionStage<JsonNode> requestLong(String op, Object args, Duration timeout) {
         WorkerActivity activity = new WorkerActivity(worker.process().pid());
         AtomicLong counted = new AtomicLong();
         return Watchdog.watch(
                 Background.shared(),
-                request(op, args, NO_TIMEOUT),
-                STALL_LIMIT,
+                request(op, args, timeout), STALL_LIMIT,
                 () -> {
                     long mib = activity.measure();
                     progress.addAndGet(mib - counted.getAndSet(mib));

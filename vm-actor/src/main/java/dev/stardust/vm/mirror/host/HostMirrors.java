@@ -176,7 +176,11 @@ public final class HostMirrors implements AutoCloseable {
         return mirrors.containsKey(name) ? mirrors.get(name).progress() : 0;
     }
 
-    /** Whether new mirrors may be created. */
+    public boolean allHostsHaveLevel(int level) {
+return context.catalog().now().allHaveLevel(level);
+}
+
+/** Whether new mirrors may be created. */
     public boolean areEnabled() {
         return started && Mirrors.areEnabled(context.catalog().now());
     }
