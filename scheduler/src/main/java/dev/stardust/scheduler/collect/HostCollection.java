@@ -1,4 +1,5 @@
 package dev.stardust.scheduler.collect;
+import java.util.concurrent.TimeUnit;
 
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkSource;
@@ -36,6 +37,8 @@ public final class HostCollection implements AutoCloseable {
 
     /** The number of roots that fit in one message. */
     static final int PAGE = 2_000;
+
+    private static final long ABANDONED_AFTER_NS = TimeUnit.MINUTES.toNanos(2);
 
     /** The steps of a collection, in order. */
     public enum Verb {
@@ -85,6 +88,7 @@ public final class HostCollection implements AutoCloseable {
 
     /** Written only by the tasks of one lane. */
     private volatile Run run;
+    private volatile long lastStepNs;
 
     private final class Run {
         private final String id;
@@ -185,6 +189,11 @@ public final class HostCollection implements AutoCloseable {
         return current.needed::forEach;
     }
 
+    /** Whether a collection is in progress. One whose node has died never ends, so it counts only for a while. */
+    boolean isCollecting() {
+        return run != null && System.nanoTime() - lastStepNs < ABANDONED_AFTER_NS;
+    }
+
     ChunkSource pieces() {
         return chunks.tier();
     }
@@ -194,7 +203,8 @@ public final class HostCollection implements AutoCloseable {
             if (step.verb() != Verb.BEGIN && (run == null || !run.id.equals(step.id()))) {
                 throw new IOException("its node was restarted, or another garbage collection has started: try again");
             }
-            return execute(step);
+            lastStepNs = System.nanoTime();
+return execute(step);
         } catch (IOException | RuntimeException e) {
             return new Answer(false, List.of(), 0, Causes.text(e));
         }
