@@ -1,4 +1,6 @@
 package dev.stardust.chaos;
+import java.util.regex.Pattern;
+import java.nio.file.DirectoryStream;
 
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
@@ -467,6 +469,31 @@ class ArchitectureTest {
         }
         asking.removeAll(drivers);
         assertEquals(new TreeSet<>(allowed.keySet()), asking);
+    }
+
+    /** Only compiled code frees such a buffer too early, so no short test would notice. */
+    @Test
+    void localNativeBuffersStayAllocatedWhileTheirAddressIsInUse() throws IOException {
+        Pattern local = Pattern.compile("(?m)^ {8,}NativeBuffer (\\w+) =\\s+new NativeBuffer\\(");
+        List<String> unprotected = new ArrayList<>();
+        int seen = 0;
+        try (DirectoryStream<Path> modules =
+                Files.newDirectoryStream(Path.of(".."), each -> Files.isDirectory(each.resolve("src/main/java")))) {
+            for (Path module : modules) {
+                try (Stream<Path> files = Files.walk(module.resolve("src/main/java"))) {
+                    for (Path file : files.filter(Files::isRegularFile).toList()) {
+                        String source = Files.readString(file);
+                        seen += source.contains("new NativeBuffer(") ? 1 : 0;
+                        local.matcher(source)
+                                .results()
+                                .filter(found -> !source.contains("reachabilityFence(" + found.group(1) + ")"))
+                                .forEach(found -> unprotected.add(file.getFileName() + ": " + found.group(1)));
+                    }
+                }
+            }
+        }
+        assertTrue(seen > 0, "the sources were not found");
+        assertEquals(List.of(), unprotected, "declare these in a try-with-resources statement");
     }
 
     private static boolean isOfContainerDriver(JavaClass type) {

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.chunk;
 
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import org.agrona.UnsafeApi;
 
@@ -56,7 +57,11 @@ public final class Blake3 {
     /** Returns the hash of the buffer's remaining bytes, without moving its position. Direct buffers are not copied. */
     public static ChunkId hash(ByteBuffer buffer) {
         if (buffer.isDirect()) {
-            return hash(NativeBuffer.addressOf(buffer), buffer.remaining());
+            try {
+                return hash(NativeBuffer.addressOf(buffer), buffer.remaining());
+            } finally {
+                Reference.reachabilityFence(buffer);
+            }
         }
         if (buffer.hasArray()) {
             return hash(buffer.array(), buffer.arrayOffset() + buffer.position(), buffer.remaining());

@@ -43,12 +43,13 @@ public interface Blake3Library {
         if (!HostSystem.IS_LINUX || !System.getProperty("os.arch").equals("amd64")) {
             return new JavaBlake3();
         }
-        NativeBuffer scratch = new NativeBuffer(HASHER_BYTES);
-        try {
-            return PackedLibrary.load(
-                    Blake3Library.class, "/libblake3.so", library -> library.blake3_hasher_init(scratch.address()));
-        } catch (IOException e) {
-            throw new UncheckedIOException("cannot unpack libblake3.so into the temporary directory", e);
+        try (NativeBuffer scratch = new NativeBuffer(HASHER_BYTES)) {
+            try {
+                return PackedLibrary.load(
+                        Blake3Library.class, "/libblake3.so", library -> library.blake3_hasher_init(scratch.address()));
+            } catch (IOException e) {
+                throw new UncheckedIOException("cannot unpack libblake3.so into the temporary directory", e);
+            }
         }
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.chunk;
 
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.agrona.BufferUtil;
@@ -7,9 +8,10 @@ import org.agrona.UnsafeApi;
 
 /**
  * A zeroed, page-aligned block of native memory, plus static operations on raw addresses. The memory is freed when the
- * object becomes unreachable, so keep a reference while its address is in use.
+ * object becomes unreachable. Compiled code drops a local variable after its last use, even while a native call still
+ * uses the address, so declare a local buffer in a try-with-resources statement.
  */
-public final class NativeBuffer {
+public final class NativeBuffer implements AutoCloseable {
     private static final int PAGE = 4096;
     private final ByteBuffer buffer;
     private final long address;
@@ -37,7 +39,13 @@ public final class NativeBuffer {
         return buffer.capacity();
     }
 
-    /** The native address of a direct buffer's current position. */
+    /** Keeps the memory allocated up to this point. It frees nothing, so the buffer stays usable. */
+    @Override
+    public void close() {
+        Reference.reachabilityFence(this);
+    }
+
+    /** The native address of a direct buffer's current position. The caller keeps the buffer reachable. */
     public static long addressOf(ByteBuffer direct) {
         if (!direct.isDirect()) {
             throw new IllegalArgumentException("not a direct buffer");
@@ -50,6 +58,7 @@ public final class NativeBuffer {
         int length = source.remaining();
         if (source.isDirect()) {
             UnsafeApi.copyMemory(addressOf(source), address, length);
+            Reference.reachabilityFence(source);
         } else {
             long offset = BufferUtil.ARRAY_BASE_OFFSET + BufferUtil.arrayOffset(source) + source.position();
             UnsafeApi.copyMemory(BufferUtil.array(source), offset, null, address, length);

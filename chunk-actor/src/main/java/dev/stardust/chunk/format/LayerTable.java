@@ -77,9 +77,10 @@ public record LayerTable(List<Layer> layers, long writableOffset) {
         if (disk.sizeBytes() < BYTES) {
             return Optional.empty();
         }
-        NativeBuffer start = new NativeBuffer(BYTES);
-        ManifestVolume.of(disk, chunks).read(0, start.address(), BYTES);
-        return parse(start.buffer(), disk.sizeBytes());
+        try (NativeBuffer start = new NativeBuffer(BYTES)) {
+            ManifestVolume.of(disk, chunks).read(0, start.address(), BYTES);
+            return parse(start.buffer(), disk.sizeBytes());
+        }
     }
 
     /** Parses the first {@link #BYTES} of a disk. Returns empty if the disk is not layered. */

@@ -110,10 +110,11 @@ public final class TreeImage {
             return Optional.empty();
         }
         ManifestVolume bytes = ManifestVolume.of(manifest, chunks);
-        NativeBuffer end = new NativeBuffer(Trailer.BYTES);
-        bytes.read(at, end.address(), Trailer.BYTES);
-        Trailer trailer = Trailer.of(end.buffer(), manifest.sizeBytes());
-        return trailer == null ? Optional.empty() : Optional.of(new TreeImage(manifest, bytes, trailer));
+        try (NativeBuffer end = new NativeBuffer(Trailer.BYTES)) {
+            bytes.read(at, end.address(), Trailer.BYTES);
+            Trailer trailer = Trailer.of(end.buffer(), manifest.sizeBytes());
+            return trailer == null ? Optional.empty() : Optional.of(new TreeImage(manifest, bytes, trailer));
+        }
     }
 
     /** Returns the number of entries. */
@@ -200,9 +201,10 @@ public final class TreeImage {
         if (extent == manifest.count() || manifest.offset(extent) != at) {
             throw new BadArchiveException("the file tree is damaged: no pack of small files starts at byte " + at);
         }
-        NativeBuffer whole = new NativeBuffer(manifest.length(extent));
-        bytes.read(at, whole.address(), manifest.length(extent));
-        return SmallFilePack.parse(whole.buffer());
+        try (NativeBuffer whole = new NativeBuffer(manifest.length(extent))) {
+            bytes.read(at, whole.address(), manifest.length(extent));
+            return SmallFilePack.parse(whole.buffer());
+        }
     }
 
     /** Writes the bytes of the small file with that BLAKE3; false if there is none in any pack. */

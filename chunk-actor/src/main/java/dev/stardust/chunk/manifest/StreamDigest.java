@@ -22,26 +22,27 @@ interface StreamDigest extends AutoCloseable {
 
     /** Returns an instance that only provides a buffer and computes no digest. */
     static StreamDigest none(int bufferBytes) {
-        NativeBuffer buffer = new NativeBuffer(bufferBytes);
-        return new StreamDigest() {
-            @Override
-            public NativeBuffer take() {
-                return buffer;
-            }
+        try (NativeBuffer buffer = new NativeBuffer(bufferBytes)) {
+            return new StreamDigest() {
+                @Override
+                public NativeBuffer take() {
+                    return buffer;
+                }
 
-            @Override
-            public void digest(NativeBuffer filled, int length) {}
+                @Override
+                public void digest(NativeBuffer filled, int length) {}
 
-            @Override
-            public void digestZeros(long length) {}
+                @Override
+                public void digestZeros(long length) {}
 
-            @Override
-            public String finish() {
-                return "";
-            }
+                @Override
+                public String finish() {
+                    return "";
+                }
 
-            @Override
-            public void close() {}
-        };
+                @Override
+                public void close() {}
+            };
+        }
     }
 }

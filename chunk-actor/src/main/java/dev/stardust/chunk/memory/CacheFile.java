@@ -40,13 +40,14 @@ final class CacheFile implements AutoCloseable {
     private final int slots;
 
     CacheFile(NativeFile file, boolean writable) throws IOException {
-        NativeBuffer header = new NativeBuffer(16);
-        file.read(0, header.address(), 16);
-        slots = header.buffer().getInt(8);
-        if (header.buffer().getLong(0) != MAGIC || slots < WAYS || file.size() != slotAt(slots, slots)) {
-            throw new IOException(file.path() + " is not a chunk cache of this version");
+        try (NativeBuffer header = new NativeBuffer(16)) {
+            file.read(0, header.address(), 16);
+            slots = header.buffer().getInt(8);
+            if (header.buffer().getLong(0) != MAGIC || slots < WAYS || file.size() != slotAt(slots, slots)) {
+                throw new IOException(file.path() + " is not a chunk cache of this version");
+            }
+            memory = file.map(writable);
         }
-        memory = file.map(writable);
     }
 
     /** Returns the file offset of a slot. */

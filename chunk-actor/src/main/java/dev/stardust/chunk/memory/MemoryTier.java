@@ -162,13 +162,14 @@ public final class MemoryTier implements AutoCloseable {
         Path path = directory.resolve(CacheFile.NAME);
         AtomicFile.write(path, created -> {
             // The table is written instead of left sparse, so that a lack of memory is an error and not SIGBUS.
-            NativeBuffer page = new NativeBuffer(CacheFile.PAGE_BYTES);
-            for (long at = 0; at < CacheFile.slotAt(slots, 0); at += CacheFile.PAGE_BYTES) {
-                created.write(at, page.address(), CacheFile.PAGE_BYTES);
+            try (NativeBuffer page = new NativeBuffer(CacheFile.PAGE_BYTES)) {
+                for (long at = 0; at < CacheFile.slotAt(slots, 0); at += CacheFile.PAGE_BYTES) {
+                    created.write(at, page.address(), CacheFile.PAGE_BYTES);
+                }
+                page.buffer().putLong(0, CacheFile.MAGIC).putInt(8, slots);
+                created.write(0, page.address(), CacheFile.PAGE_BYTES);
+                created.truncate(CacheFile.slotAt(slots, slots));
             }
-            page.buffer().putLong(0, CacheFile.MAGIC).putInt(8, slots);
-            created.write(0, page.address(), CacheFile.PAGE_BYTES);
-            created.truncate(CacheFile.slotAt(slots, slots));
         });
         file = NativeFile.openWrite(path);
         try {

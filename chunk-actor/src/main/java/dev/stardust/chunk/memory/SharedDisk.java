@@ -41,13 +41,14 @@ final class SharedDisk implements AutoCloseable {
         try {
             // Write the header pages instead of leaving holes, so that a lack of memory fails here and not later with
             // SIGBUS.
-            NativeBuffer zeros = new NativeBuffer(Math.toIntExact(layout.dataAt()));
-            ByteBuffer header = layout.header();
-            NativeBuffer.copyFrom(header, zeros.address());
-            file.write(0, zeros.address(), layout.dataAt());
-            MappedMemory head = file.map(true);
-            file.truncate(layout.fileBytes());
-            return new SharedDisk(layout, manifest, file, head);
+            try (NativeBuffer zeros = new NativeBuffer(Math.toIntExact(layout.dataAt()))) {
+                ByteBuffer header = layout.header();
+                NativeBuffer.copyFrom(header, zeros.address());
+                file.write(0, zeros.address(), layout.dataAt());
+                MappedMemory head = file.map(true);
+                file.truncate(layout.fileBytes());
+                return new SharedDisk(layout, manifest, file, head);
+            }
         } catch (IOException | RuntimeException e) {
             file.close();
             Files.deleteIfExists(path);

@@ -17,15 +17,16 @@ public final class VolumeStreams {
 
     /** Copies a range, which must lie inside the volume. */
     public static void read(Volume volume, long offset, long length, OutputStream to) throws IOException {
-        NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
-        byte[] bytes = new byte[PIECE_BYTES];
-        long end = offset + length;
-        for (long at = offset; at < end; ) {
-            int n = (int) Math.min(PIECE_BYTES, end - at);
-            volume.read(at, piece.address(), n);
-            NativeBuffer.copy(piece.address(), bytes, 0, n);
-            to.write(bytes, 0, n);
-            at += n;
+        try (NativeBuffer piece = new NativeBuffer(PIECE_BYTES)) {
+            byte[] bytes = new byte[PIECE_BYTES];
+            long end = offset + length;
+            for (long at = offset; at < end; ) {
+                int n = (int) Math.min(PIECE_BYTES, end - at);
+                volume.read(at, piece.address(), n);
+                NativeBuffer.copy(piece.address(), bytes, 0, n);
+                to.write(bytes, 0, n);
+                at += n;
+            }
         }
     }
 
@@ -35,21 +36,22 @@ public final class VolumeStreams {
      * @throws IOException if the stream does not fit after {@code offset}; the part that fits has then been written
      */
     public static long write(Volume volume, long offset, InputStream from) throws IOException {
-        NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
-        long at = offset;
-        for (byte[] bytes = from.readNBytes(PIECE_BYTES); bytes.length > 0; bytes = from.readNBytes(PIECE_BYTES)) {
-            int n = (int) Math.min(bytes.length, volume.sizeBytes() - at);
-            NativeBuffer.copy(bytes, 0, piece.address(), n);
-            volume.write(at, piece.address(), n);
-            at += n;
-            if (n < bytes.length) {
-                volume.flush();
-                throw new IOException("the input does not fit: the volume ends at " + volume.sizeBytes() + ", so only "
-                        + (at - offset) + " bytes were written");
+        try (NativeBuffer piece = new NativeBuffer(PIECE_BYTES)) {
+            long at = offset;
+            for (byte[] bytes = from.readNBytes(PIECE_BYTES); bytes.length > 0; bytes = from.readNBytes(PIECE_BYTES)) {
+                int n = (int) Math.min(bytes.length, volume.sizeBytes() - at);
+                NativeBuffer.copy(bytes, 0, piece.address(), n);
+                volume.write(at, piece.address(), n);
+                at += n;
+                if (n < bytes.length) {
+                    volume.flush();
+                    throw new IOException("the input does not fit: the volume ends at " + volume.sizeBytes()
+                            + ", so only " + (at - offset) + " bytes were written");
+                }
             }
+            volume.flush();
+            return at - offset;
         }
-        volume.flush();
-        return at - offset;
     }
 
     /**
@@ -66,15 +68,16 @@ public final class VolumeStreams {
 
     private static void copy(Volume volume, NativeFile file, Progress progress) throws IOException {
         file.truncate(volume.sizeBytes());
-        NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
-        for (long at = 0; at < volume.sizeBytes(); ) {
-            int n = (int) Math.min(PIECE_BYTES, volume.sizeBytes() - at);
-            volume.read(at, piece.address(), n);
-            if (!NativeBuffer.isZero(piece.address(), n)) {
-                file.write(at, piece.address(), n);
+        try (NativeBuffer piece = new NativeBuffer(PIECE_BYTES)) {
+            for (long at = 0; at < volume.sizeBytes(); ) {
+                int n = (int) Math.min(PIECE_BYTES, volume.sizeBytes() - at);
+                volume.read(at, piece.address(), n);
+                if (!NativeBuffer.isZero(piece.address(), n)) {
+                    file.write(at, piece.address(), n);
+                }
+                at += n;
+                progress.bytes(at, volume.sizeBytes());
             }
-            at += n;
-            progress.bytes(at, volume.sizeBytes());
         }
     }
 }

@@ -3,6 +3,7 @@ package dev.stardust.chunk.store;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
@@ -31,6 +32,10 @@ public final class AtomicFile {
 
     /** Replaces {@code target} by the bytes between a direct buffer's position and limit. */
     public static void write(Path target, ByteBuffer direct) throws IOException {
-        write(target, file -> file.write(0, NativeBuffer.addressOf(direct), direct.remaining()));
+        try {
+            write(target, file -> file.write(0, NativeBuffer.addressOf(direct), direct.remaining()));
+        } finally {
+            Reference.reachabilityFence(direct);
+        }
     }
 }

@@ -41,12 +41,13 @@ final class SegmentFile implements AutoCloseable {
         Path path = path(folder, number);
         NativeFile file = opener.create(path);
         try {
-            NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES);
-            SegmentFormat.putFileHeader(header.buffer(), number, fields);
-            file.write(0, header.address(), SegmentFormat.HEADER_BYTES);
-            file.sync();
-            NativeFile.syncDirectory(path.getParent());
-            return new SegmentFile(folder, number, file, fields, SegmentFormat.HEADER_BYTES);
+            try (NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES)) {
+                SegmentFormat.putFileHeader(header.buffer(), number, fields);
+                file.write(0, header.address(), SegmentFormat.HEADER_BYTES);
+                file.sync();
+                NativeFile.syncDirectory(path.getParent());
+                return new SegmentFile(folder, number, file, fields, SegmentFormat.HEADER_BYTES);
+            }
         } catch (IOException e) {
             file.close();
             Files.deleteIfExists(path);
@@ -136,11 +137,12 @@ final class SegmentFile implements AutoCloseable {
     }
 
     static SegmentFormat.FileHeader readHeader(NativeFile file, int number) throws IOException {
-        NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES);
-        if (file.readUpTo(0, header.address(), SegmentFormat.HEADER_BYTES) < SegmentFormat.HEADER_BYTES) {
-            throw new CorruptChunkException(file.path() + " does not start with a segment header");
+        try (NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES)) {
+            if (file.readUpTo(0, header.address(), SegmentFormat.HEADER_BYTES) < SegmentFormat.HEADER_BYTES) {
+                throw new CorruptChunkException(file.path() + " does not start with a segment header");
+            }
+            return SegmentFormat.fileHeader(header.buffer(), number, file.path());
         }
-        return SegmentFormat.fileHeader(header.buffer(), number, file.path());
     }
 
     int number() {

@@ -204,9 +204,10 @@ final class SegmentIndex {
             if (size < HEADER_BYTES + Integer.BYTES || size > MAX_BYTES) {
                 return null;
             }
-            NativeBuffer memory = new NativeBuffer((int) size);
-            file.read(0, memory.address(), size);
-            return parse(memory.buffer(), segment, store, segmentBytes);
+            try (NativeBuffer memory = new NativeBuffer((int) size)) {
+                file.read(0, memory.address(), size);
+                return parse(memory.buffer(), segment, store, segmentBytes);
+            }
         }
     }
 

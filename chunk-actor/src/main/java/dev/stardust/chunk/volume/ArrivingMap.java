@@ -31,10 +31,11 @@ public final class ArrivingMap implements AutoCloseable {
     public static Optional<ArrivingMap> open(Path path, ChunkId root) throws IOException {
         NativeFile file = NativeFile.openWrite(path);
         try {
-            NativeBuffer header = new NativeBuffer(ExtentFile.HEADER_BYTES);
-            file.read(0, header.address(), ExtentFile.HEADER_BYTES);
-            if (ExtentFile.isArriving(header.buffer(), root)) {
-                return Optional.of(new ArrivingMap(file, ExtentFile.count(header.buffer())));
+            try (NativeBuffer header = new NativeBuffer(ExtentFile.HEADER_BYTES)) {
+                file.read(0, header.address(), ExtentFile.HEADER_BYTES);
+                if (ExtentFile.isArriving(header.buffer(), root)) {
+                    return Optional.of(new ArrivingMap(file, ExtentFile.count(header.buffer())));
+                }
             }
         } catch (IOException e) {
             file.close();

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
+import java.lang.ref.Reference;
 import org.agrona.collections.Long2LongHashMap;
 
 /**
@@ -43,6 +44,7 @@ final class BlockMap {
             DeltaFormat.putMapPage(page.buffer(), p, 1, null);
             file.write(layout.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
             file.write(layout.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
+            Reference.reachabilityFence(page); // The map of a new file is not used again.
             sequences.put(p, 1);
         }
     }
@@ -54,29 +56,30 @@ final class BlockMap {
      */
     static BlockMap open(NativeFile file, DeltaFormat.Header layout, long sizeBytes, boolean mend) throws IOException {
         BlockMap map = new BlockMap(file, layout, sizeBytes);
-        NativeBuffer second = new NativeBuffer(DeltaFormat.PAGE_BYTES);
-        boolean mended = false;
-        for (int p = 0; p < map.changedPages.size(); p = map.nextUsedPage(p)) {
-            long a = map.read(p, 0, map.page);
-            long b = map.read(p, 1, second);
-            if (a == 0 && b == 0 && !(p > 0 && isHole(map.page) && isHole(second))) {
-                throw new CorruptChunkException(
-                        file.path() + " is damaged: both copies of map page " + p + " are invalid");
+        try (NativeBuffer second = new NativeBuffer(DeltaFormat.PAGE_BYTES)) {
+            boolean mended = false;
+            for (int p = 0; p < map.changedPages.size(); p = map.nextUsedPage(p)) {
+                long a = map.read(p, 0, map.page);
+                long b = map.read(p, 1, second);
+                if (a == 0 && b == 0 && !(p > 0 && isHole(map.page) && isHole(second))) {
+                    throw new CorruptChunkException(
+                            file.path() + " is damaged: both copies of map page " + p + " are invalid");
+                }
+                NativeBuffer newer = a >= b ? map.page : second;
+                if (a > 0 || b > 0) {
+                    DeltaFormat.readMapPage(newer.buffer(), p, map.present);
+                    map.sequences.put(p, Math.max(a, b));
+                }
+                if (mend && a != b) {
+                    file.write(layout.mapPosition(p, a >= b ? 1 : 0), newer.address(), DeltaFormat.PAGE_BYTES);
+                    mended = true;
+                }
             }
-            NativeBuffer newer = a >= b ? map.page : second;
-            if (a > 0 || b > 0) {
-                DeltaFormat.readMapPage(newer.buffer(), p, map.present);
-                map.sequences.put(p, Math.max(a, b));
+            if (mended) {
+                file.sync();
             }
-            if (mend && a != b) {
-                file.write(layout.mapPosition(p, a >= b ? 1 : 0), newer.address(), DeltaFormat.PAGE_BYTES);
-                mended = true;
-            }
+            return map;
         }
-        if (mended) {
-            file.sync();
-        }
-        return map;
     }
 
     /** Skips the pages that are holes, so that the time to open a disk does not depend on its size. */

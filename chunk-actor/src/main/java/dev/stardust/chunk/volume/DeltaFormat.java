@@ -163,11 +163,12 @@ final class DeltaFormat {
     }
 
     static Header header(NativeFile file) throws IOException {
-        NativeBuffer page = new NativeBuffer(PAGE_BYTES);
-        if (file.readUpTo(0, page.address(), PAGE_BYTES) < PAGE_BYTES) {
-            throw new CorruptChunkException(file.path() + " is not a disk delta file");
+        try (NativeBuffer page = new NativeBuffer(PAGE_BYTES)) {
+            if (file.readUpTo(0, page.address(), PAGE_BYTES) < PAGE_BYTES) {
+                throw new CorruptChunkException(file.path() + " is not a disk delta file");
+            }
+            return header(page.buffer(), file.path());
         }
-        return header(page.buffer(), file.path());
     }
 
     static Header header(ByteBuffer b, Object file) throws CorruptChunkException, UnsupportedVersionException {

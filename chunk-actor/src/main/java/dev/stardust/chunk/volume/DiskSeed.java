@@ -107,16 +107,17 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
             DirtyBlocks blocks =
                     difference(ChunkId.ofHex(disk.transfer().chunks().ground()), base, disk.sizeBytes());
             blocks.removeAll(disk.chunks().overlayBlocks());
-            NativeBuffer block = new NativeBuffer(DeltaFormat.BLOCK_BYTES);
-            for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b + 1)) {
-                long offset = b * DeltaFormat.BLOCK_BYTES;
-                content.read(offset, block.address(), (int) Math.min(block.capacity(), disk.sizeBytes() - offset));
-                disk.writeBlock(b, block.address());
-                step.run();
-            }
-            for (WriteBatch batch : batches) {
-                batch.replay(chunks, disk);
-                step.run();
+            try (NativeBuffer block = new NativeBuffer(DeltaFormat.BLOCK_BYTES)) {
+                for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b + 1)) {
+                    long offset = b * DeltaFormat.BLOCK_BYTES;
+                    content.read(offset, block.address(), (int) Math.min(block.capacity(), disk.sizeBytes() - offset));
+                    disk.writeBlock(b, block.address());
+                    step.run();
+                }
+                for (WriteBatch batch : batches) {
+                    batch.replay(chunks, disk);
+                    step.run();
+                }
             }
         }
     }

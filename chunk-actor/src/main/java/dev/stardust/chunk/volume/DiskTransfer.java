@@ -83,25 +83,26 @@ public final class DiskTransfer {
 
     /** Writes blocks to a delta that is at least as large. Blocks of zeros take no space there. */
     void copy(DirtyBlocks blocks, DeltaVolume target) throws IOException {
-        NativeBuffer run = new NativeBuffer(COPIED_BLOCKS * BLOCK_BYTES);
-        for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b)) {
-            int count = (int) (blocks.runEnd(b, b + COPIED_BLOCKS) - b);
-            read(b, count, run.address());
-            for (int from = 0, to = 1; from < count; from = to++) {
-                boolean zero = NativeBuffer.isZero(run.address() + (long) from * BLOCK_BYTES, BLOCK_BYTES);
-                while (to < count
-                        && NativeBuffer.isZero(run.address() + (long) to * BLOCK_BYTES, BLOCK_BYTES) == zero) {
-                    to++;
+        try (NativeBuffer run = new NativeBuffer(COPIED_BLOCKS * BLOCK_BYTES)) {
+            for (long b = blocks.next(0); b < blocks.size(); b = blocks.next(b)) {
+                int count = (int) (blocks.runEnd(b, b + COPIED_BLOCKS) - b);
+                read(b, count, run.address());
+                for (int from = 0, to = 1; from < count; from = to++) {
+                    boolean zero = NativeBuffer.isZero(run.address() + (long) from * BLOCK_BYTES, BLOCK_BYTES);
+                    while (to < count
+                            && NativeBuffer.isZero(run.address() + (long) to * BLOCK_BYTES, BLOCK_BYTES) == zero) {
+                        to++;
+                    }
+                    long offset = (b + from) * BLOCK_BYTES;
+                    int length = (int) Math.min((long) (to - from) * BLOCK_BYTES, target.sizeBytes() - offset);
+                    if (zero) {
+                        target.zero(offset, length);
+                    } else {
+                        target.write(offset, run.address() + (long) from * BLOCK_BYTES, length);
+                    }
                 }
-                long offset = (b + from) * BLOCK_BYTES;
-                int length = (int) Math.min((long) (to - from) * BLOCK_BYTES, target.sizeBytes() - offset);
-                if (zero) {
-                    target.zero(offset, length);
-                } else {
-                    target.write(offset, run.address() + (long) from * BLOCK_BYTES, length);
-                }
+                b += count;
             }
-            b += count;
         }
     }
 

@@ -248,15 +248,16 @@ public final class LayeredVolume implements Volume {
 
     private ChunkId put(long number, ChunkSink sink) throws IOException {
         int length = tiny.windowBytes(number);
-        NativeBuffer window = new NativeBuffer(length);
-        read(number * TinyVolume.WINDOW_BYTES, window.address(), length);
-        if (NativeBuffer.isZero(window.address(), length)) {
-            return ChunkId.ZERO;
+        try (NativeBuffer window = new NativeBuffer(length)) {
+            read(number * TinyVolume.WINDOW_BYTES, window.address(), length);
+            if (NativeBuffer.isZero(window.address(), length)) {
+                return ChunkId.ZERO;
+            }
+            ByteBuffer bytes = window.buffer();
+            ChunkId id = Blake3.hash(bytes);
+            sink.put(id, bytes);
+            return id;
         }
-        ByteBuffer bytes = window.buffer();
-        ChunkId id = Blake3.hash(bytes);
-        sink.put(id, bytes);
-        return id;
     }
 
     private synchronized long moved(List<TinyVolume.Window> windows) throws IOException {

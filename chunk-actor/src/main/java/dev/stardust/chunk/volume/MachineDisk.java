@@ -284,16 +284,17 @@ public final class MachineDisk implements Volume {
             Files.delete(files.delta(layer));
             return false;
         }
-        NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
-        for (DeltaVolume.BlockRange range : batch) {
-            for (long b = range.from(); b < range.to(); b++) {
-                top.readBlock(b, block.address());
-                below.writeBlock(b, block.address());
+        try (NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES)) {
+            for (DeltaVolume.BlockRange range : batch) {
+                for (long b = range.from(); b < range.to(); b++) {
+                    top.readBlock(b, block.address());
+                    below.writeBlock(b, block.address());
+                }
             }
+            below.flush();
+            top.discardBlocks(batch);
+            return true;
         }
-        below.flush();
-        top.discardBlocks(batch);
-        return true;
     }
 
     /**

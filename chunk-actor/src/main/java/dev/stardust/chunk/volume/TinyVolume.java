@@ -46,9 +46,10 @@ final class TinyVolume extends ReadOnlyVolume {
 
     /** Durably creates the file of a volume without overrides, replacing any existing file. */
     static void create(Path path, TinyHeader header) throws IOException {
-        NativeBuffer bytes = new NativeBuffer(TinyFormat.HEADER_BYTES);
-        TinyFormat.putHeader(bytes.buffer(), header, 0);
-        AtomicFile.write(path, bytes.buffer());
+        try (NativeBuffer bytes = new NativeBuffer(TinyFormat.HEADER_BYTES)) {
+            TinyFormat.putHeader(bytes.buffer(), header, 0);
+            AtomicFile.write(path, bytes.buffer());
+        }
     }
 
     /**
@@ -58,13 +59,14 @@ final class TinyVolume extends ReadOnlyVolume {
      * @throws FileAlreadyExistsException if the file exists
      */
     static void createNew(Path path, TinyHeader header) throws IOException {
-        NativeBuffer bytes = new NativeBuffer(TinyFormat.HEADER_BYTES);
-        TinyFormat.putHeader(bytes.buffer(), header, 0);
-        try (NativeFile file = NativeFile.create(path)) {
-            file.write(0, bytes.address(), TinyFormat.HEADER_BYTES);
-            file.sync();
+        try (NativeBuffer bytes = new NativeBuffer(TinyFormat.HEADER_BYTES)) {
+            TinyFormat.putHeader(bytes.buffer(), header, 0);
+            try (NativeFile file = NativeFile.create(path)) {
+                file.write(0, bytes.address(), TinyFormat.HEADER_BYTES);
+                file.sync();
+            }
+            NativeFile.syncDirectory(path.toAbsolutePath().getParent());
         }
-        NativeFile.syncDirectory(path.toAbsolutePath().getParent());
     }
 
     /** Reads the header of a volume. */
@@ -75,11 +77,12 @@ final class TinyVolume extends ReadOnlyVolume {
     }
 
     private static NativeBuffer readHeader(NativeFile file) throws IOException {
-        NativeBuffer header = new NativeBuffer(TinyFormat.HEADER_BYTES);
-        if (file.readUpTo(0, header.address(), TinyFormat.HEADER_BYTES) < TinyFormat.HEADER_BYTES) {
-            throw new CorruptChunkException(file.path() + " is not a volume file");
+        try (NativeBuffer header = new NativeBuffer(TinyFormat.HEADER_BYTES)) {
+            if (file.readUpTo(0, header.address(), TinyFormat.HEADER_BYTES) < TinyFormat.HEADER_BYTES) {
+                throw new CorruptChunkException(file.path() + " is not a volume file");
+            }
+            return header;
         }
-        return header;
     }
 
     /** Lists the chunks of all entries, including entries that later ones have replaced. */
@@ -136,21 +139,22 @@ final class TinyVolume extends ReadOnlyVolume {
     /** Visits the entries that are known to be durable and the valid ones after them. Returns their number. */
     private static int forEachEntry(NativeFile file, int durable, long sizeBytes, Consumer<TinyFormat.Entry> consumer)
             throws IOException {
-        NativeBuffer batch = new NativeBuffer(BATCH * TinyFormat.ENTRY_BYTES);
-        int count = 0;
-        while (true) {
-            long at = position(count);
-            int n = (int) (file.readUpTo(at, batch.address(), batch.capacity()) / TinyFormat.ENTRY_BYTES);
-            for (int i = 0; i < n; i++) {
-                TinyFormat.Entry e = TinyFormat.entry(batch.buffer(), i * TinyFormat.ENTRY_BYTES, sizeBytes);
-                if (e == null) {
+        try (NativeBuffer batch = new NativeBuffer(BATCH * TinyFormat.ENTRY_BYTES)) {
+            int count = 0;
+            while (true) {
+                long at = position(count);
+                int n = (int) (file.readUpTo(at, batch.address(), batch.capacity()) / TinyFormat.ENTRY_BYTES);
+                for (int i = 0; i < n; i++) {
+                    TinyFormat.Entry e = TinyFormat.entry(batch.buffer(), i * TinyFormat.ENTRY_BYTES, sizeBytes);
+                    if (e == null) {
+                        return ended(file, count, durable);
+                    }
+                    consumer.accept(e);
+                    count++;
+                }
+                if (n < BATCH) {
                     return ended(file, count, durable);
                 }
-                consumer.accept(e);
-                count++;
-            }
-            if (n < BATCH) {
-                return ended(file, count, durable);
             }
         }
     }
@@ -239,21 +243,22 @@ final class TinyVolume extends ReadOnlyVolume {
 
     /** Replaces windows by chunks that are on stable storage; durable on return. */
     synchronized void replace(List<Window> replaced) throws IOException {
-        NativeBuffer bytes = new NativeBuffer(Math.max(1, replaced.size()) * TinyFormat.ENTRY_BYTES);
-        for (int i = 0; i < replaced.size(); i++) {
-            Window w = replaced.get(i);
-            Objects.checkIndex(w.number() * WINDOW_BYTES, sizeBytes());
-            TinyFormat.putEntry(
-                    bytes.buffer(),
-                    i * TinyFormat.ENTRY_BYTES,
-                    new TinyFormat.Entry(w.id(), w.number() * WINDOW_BYTES, windowBytes(w.number())));
+        try (NativeBuffer bytes = new NativeBuffer(Math.max(1, replaced.size()) * TinyFormat.ENTRY_BYTES)) {
+            for (int i = 0; i < replaced.size(); i++) {
+                Window w = replaced.get(i);
+                Objects.checkIndex(w.number() * WINDOW_BYTES, sizeBytes());
+                TinyFormat.putEntry(
+                        bytes.buffer(),
+                        i * TinyFormat.ENTRY_BYTES,
+                        new TinyFormat.Entry(w.id(), w.number() * WINDOW_BYTES, windowBytes(w.number())));
+            }
+            file.write(end(), bytes.address(), (long) replaced.size() * TinyFormat.ENTRY_BYTES);
+            // The earlier entries are already durable. Record that in the header with the same sync.
+            writeHeader();
+            file.sync();
+            entries += replaced.size();
+            replaced.forEach(w -> windows.put(w.number(), w.id()));
         }
-        file.write(end(), bytes.address(), (long) replaced.size() * TinyFormat.ENTRY_BYTES);
-        // The earlier entries are already durable. Record that in the header with the same sync.
-        writeHeader();
-        file.sync();
-        entries += replaced.size();
-        replaced.forEach(w -> windows.put(w.number(), w.id()));
     }
 
     private void writeHeader() throws IOException {

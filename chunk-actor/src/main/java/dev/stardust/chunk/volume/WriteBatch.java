@@ -115,29 +115,30 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
             all.write(source.fetch(id));
         }
         ByteBuffer writes = ByteBuffer.wrap(all.toByteArray()).order(ByteOrder.LITTLE_ENDIAN);
-        NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
-        while (writes.hasRemaining()) {
-            if (writes.remaining() < HEAD_BYTES) {
-                throw new CorruptChunkException("a write batch is corrupt: it ends inside a write's header");
-            }
-            long offset = writes.getLong();
-            long length = writes.getLong();
-            int kind = writes.getInt();
-            if (offset < 0
-                    || length < 0
-                    || length > disk.sizeBytes() - offset
-                    || (kind != ZERO && (kind != DATA || length > writes.remaining()))) {
-                throw new CorruptChunkException("a write batch is corrupt: it has an invalid write of " + length
-                        + " bytes at offset " + offset);
-            }
-            if (kind == ZERO) {
-                disk.zero(offset, length);
-            }
-            for (long done = 0; kind == DATA && done < length; done += PIECE_BYTES) {
-                int n = (int) Math.min(PIECE_BYTES, length - done);
-                NativeBuffer.copy(writes.array(), writes.position(), piece.address(), n);
-                writes.position(writes.position() + n);
-                disk.write(offset + done, piece.address(), n);
+        try (NativeBuffer piece = new NativeBuffer(PIECE_BYTES)) {
+            while (writes.hasRemaining()) {
+                if (writes.remaining() < HEAD_BYTES) {
+                    throw new CorruptChunkException("a write batch is corrupt: it ends inside a write's header");
+                }
+                long offset = writes.getLong();
+                long length = writes.getLong();
+                int kind = writes.getInt();
+                if (offset < 0
+                        || length < 0
+                        || length > disk.sizeBytes() - offset
+                        || (kind != ZERO && (kind != DATA || length > writes.remaining()))) {
+                    throw new CorruptChunkException("a write batch is corrupt: it has an invalid write of " + length
+                            + " bytes at offset " + offset);
+                }
+                if (kind == ZERO) {
+                    disk.zero(offset, length);
+                }
+                for (long done = 0; kind == DATA && done < length; done += PIECE_BYTES) {
+                    int n = (int) Math.min(PIECE_BYTES, length - done);
+                    NativeBuffer.copy(writes.array(), writes.position(), piece.address(), n);
+                    writes.position(writes.position() + n);
+                    disk.write(offset + done, piece.address(), n);
+                }
             }
         }
     }

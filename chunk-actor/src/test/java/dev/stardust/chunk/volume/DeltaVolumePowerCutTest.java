@@ -1,11 +1,11 @@
 package dev.stardust.chunk.volume;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import dev.stardust.vm.worker.FileTree;
-import dev.stardust.chunk.store.NativeFile;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.testing.PowerCutFile;
+import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,8 +22,8 @@ class DeltaVolumePowerCutTest {
     private static final int SECTORS = 8 * 24;
 
     @Property(tries = 120, seed = "1")
-    void aPowerCutDuringAGrowthLeavesEitherSizeWithAllData(
-            @ForAll long seed, @ForAll @IntRange(max = 11) int calls) throws IOException {
+    void aPowerCutDuringAGrowthLeavesEitherSizeWithAllData(@ForAll long seed, @ForAll @IntRange(max = 11) int calls)
+            throws IOException {
         Path folder = Files.createTempDirectory("powercut");
         Path file = folder.resolve("before");
         Path after = folder.resolve("after");

@@ -12,6 +12,7 @@ import dev.stardust.vm.process.RunsIn;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
@@ -139,6 +140,7 @@ public final class KnownPages implements AutoCloseable {
             }
         } finally {
             Libc.C.close(fd);
+            Reference.reachabilityFence(hashes);
         }
         return written;
     }

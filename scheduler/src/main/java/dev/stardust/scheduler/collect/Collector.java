@@ -117,9 +117,9 @@ public final class Collector implements AutoCloseable {
     }
 
     private void collectIfDue() {
-if (local != null && local.isCollecting()) {
-return; // A new collection would make a user's prune fail.
-}
+        if (local != null && local.isCollecting()) {
+            return; // A new collection would make a user's prune fail.
+        }
         if (encryptionWaits && System.nanoTime() - nextEncryptionNs >= 0) {
             try {
                 collect(0);

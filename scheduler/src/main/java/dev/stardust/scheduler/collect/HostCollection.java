@@ -1,5 +1,4 @@
 package dev.stardust.scheduler.collect;
-import java.util.concurrent.TimeUnit;
 
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkSource;
@@ -23,6 +22,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -88,6 +88,7 @@ public final class HostCollection implements AutoCloseable {
 
     /** Written only by the tasks of one lane. */
     private volatile Run run;
+
     private volatile long lastStepNs;
 
     private final class Run {
@@ -204,7 +205,7 @@ public final class HostCollection implements AutoCloseable {
                 throw new IOException("its node was restarted, or another garbage collection has started: try again");
             }
             lastStepNs = System.nanoTime();
-return execute(step);
+            return execute(step);
         } catch (IOException | RuntimeException e) {
             return new Answer(false, List.of(), 0, Causes.text(e));
         }

@@ -1,6 +1,4 @@
 package dev.stardust.scheduler.host;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.volume.HostTasks;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -14,6 +12,7 @@ import dev.stardust.scheduler.placement.GuardPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
@@ -24,6 +23,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.volume.HostTasks;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -144,8 +144,12 @@ public final class Caretaker implements AutoCloseable {
                 clear = clear.thenCompose(done -> delete(vm, volume));
             }
         }
-        return clear.thenCompose(done -> new LongRequests(hosts, picture, host, HostTasks.Subject.ofVm(vm)).<VmReply>ask(ACT_TIMEOUT, "starting VM " + vm, told -> new HostActor.StartVm(
-                                vm, spec, picture.placed(vm).epoch(), told)))
+        return clear.thenCompose(done -> new LongRequests(hosts, picture, host, HostTasks.Subject.ofVm(vm))
+                        .<VmReply>ask(
+                                ACT_TIMEOUT,
+                                "starting VM " + vm,
+                                told -> new HostActor.StartVm(
+                                        vm, spec, picture.placed(vm).epoch(), told)))
                 .thenAccept(VmReply::orThrow);
     }
 

@@ -31,16 +31,17 @@ record DepartedRam(NativeFile file, long sizeBytes) implements AutoCloseable {
     /** Copies the memory into an empty file, in which pages of zeros stay holes. Stops early unless {@code wanted} holds. */
     void copyTo(NativeFile target, BooleanSupplier wanted) throws IOException {
         target.truncate(sizeBytes);
-        NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
-        for (long at = file.nextData(0), end; at < Math.min(sizeBytes, file.size()); at = file.nextData(end)) {
-            end = Math.min(sizeBytes, file.nextHole(at));
-            for (long from = at; from < end; from += WINDOW_BYTES) {
-                if (!wanted.getAsBoolean()) {
-                    return;
+        try (NativeBuffer window = new NativeBuffer(WINDOW_BYTES)) {
+            for (long at = file.nextData(0), end; at < Math.min(sizeBytes, file.size()); at = file.nextData(end)) {
+                end = Math.min(sizeBytes, file.nextHole(at));
+                for (long from = at; from < end; from += WINDOW_BYTES) {
+                    if (!wanted.getAsBoolean()) {
+                        return;
+                    }
+                    int length = (int) Math.min(WINDOW_BYTES, end - from) & -DirtyBitmap.PAGE_SIZE;
+                    file.read(from, window.address(), length);
+                    writeData(window, length, target, from);
                 }
-                int length = (int) Math.min(WINDOW_BYTES, end - from) & -DirtyBitmap.PAGE_SIZE;
-                file.read(from, window.address(), length);
-                writeData(window, length, target, from);
             }
         }
     }

@@ -119,23 +119,24 @@ final class FileUpload implements AgentConnection.Stream {
     }
 
     private void send(NativeFile file, long offset) throws IOException, InterruptedException {
-        NativeBuffer piece = new NativeBuffer(PIECE_BYTES);
-        HoleFinder holes = new HoleFinder();
-        long end = size();
-        long at = offset;
-        while (at < end && !done.isDone()) {
-            long data = Math.min(file.nextData(at), end);
-            if (data > at) {
-                connection.send(AgentFrame.HOLE, stream(), AgentFrame.longNumber(data - at));
-                at = data;
-                continue;
+        try (NativeBuffer piece = new NativeBuffer(PIECE_BYTES)) {
+            HoleFinder holes = new HoleFinder();
+            long end = size();
+            long at = offset;
+            while (at < end && !done.isDone()) {
+                long data = Math.min(file.nextData(at), end);
+                if (data > at) {
+                    connection.send(AgentFrame.HOLE, stream(), AgentFrame.longNumber(data - at));
+                    at = data;
+                    continue;
+                }
+                int n = acquireCredit((int) Math.min(PIECE_BYTES, Math.min(holes.nextHole(file, at), end) - at));
+                byte[] bytes = new byte[n];
+                file.read(at, piece.address(), n);
+                NativeBuffer.copy(piece.address(), bytes, 0, n);
+                connection.send(AgentFrame.DATA, stream(), bytes);
+                at += n;
             }
-            int n = acquireCredit((int) Math.min(PIECE_BYTES, Math.min(holes.nextHole(file, at), end) - at));
-            byte[] bytes = new byte[n];
-            file.read(at, piece.address(), n);
-            NativeBuffer.copy(piece.address(), bytes, 0, n);
-            connection.send(AgentFrame.DATA, stream(), bytes);
-            at += n;
         }
     }
 

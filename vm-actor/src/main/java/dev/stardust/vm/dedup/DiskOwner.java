@@ -1,5 +1,4 @@
 package dev.stardust.vm.dedup;
-import java.time.Duration;
 
 import dev.stardust.chunk.volume.DedupBatch;
 import dev.stardust.chunk.volume.DiskDeduplication;
@@ -7,6 +6,7 @@ import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import java.io.IOException;
+import java.time.Duration;
 
 /** The process that has a disk open for writing: a worker, or the node for a stopped VM. See {@link DiskDeduplication}. */
 interface DiskOwner {
@@ -27,9 +27,8 @@ interface DiskOwner {
     }
 
     record Worker(RemoteMachine machine, String serial, long idleMs) implements DiskOwner {
-/** A batch has a bounded size, and garbage collection waits for it. The worker also flushes the disk. */
-private static final Duration TIMEOUT = Duration.ofMinutes(5);
-
+        /** A batch has a bounded size, and garbage collection waits for it. The worker also flushes the disk. */
+        private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
         @Override
         public DedupBatch select(long maxBytes) {

@@ -307,9 +307,10 @@ public final class GuestCopies {
                     : (int) Math.min(GuestSession.MAX_PART_BYTES, Math.min(size, copy.nextHole(file, data)) - data);
             byte[] bytes = new byte[n];
             if (n > 0) {
-                NativeBuffer part = new NativeBuffer(n);
-                file.read(data, part.address(), n);
-                NativeBuffer.copy(part.address(), bytes, 0, n);
+                try (NativeBuffer part = new NativeBuffer(n)) {
+                    file.read(data, part.address(), n);
+                    NativeBuffer.copy(part.address(), bytes, 0, n);
+                }
             }
             return CompletableFuture.completedFuture(new Part(bytes, data, size));
         }

@@ -1,9 +1,8 @@
 package dev.stardust.vm.hotplug;
-import dev.stardust.vm.driver.Capability;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.disk.DiskOps;
-import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.HotplugOps;
 import java.io.IOException;

@@ -41,15 +41,16 @@ final class RawDisk implements Closeable {
 
     /** Reads a volume, which stays the caller's. */
     static RawDisk of(Volume volume) {
-        NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
-        Reader reader = (into, at) -> {
-            while (into.hasRemaining()) {
-                int count = Math.min(block.capacity(), into.remaining());
-                volume.read(at + into.position(), block.address(), count);
-                into.put(block.buffer().slice(0, count));
-            }
-        };
-        return new RawDisk(reader, () -> {}, volume.sizeBytes());
+        try (NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES)) {
+            Reader reader = (into, at) -> {
+                while (into.hasRemaining()) {
+                    int count = Math.min(block.capacity(), into.remaining());
+                    volume.read(at + into.position(), block.address(), count);
+                    into.put(block.buffer().slice(0, count));
+                }
+            };
+            return new RawDisk(reader, () -> {}, volume.sizeBytes());
+        }
     }
 
     long sizeBytes() {

@@ -46,18 +46,19 @@ public final class StoredSaves {
     String write(NativeFile file, long length, StoredSave earlier, ChunkSink sink) throws IOException {
         // A manifest cannot be empty, but a rejected file can.
         Manifest.Builder manifest = Manifest.builder(Math.max(1, length));
-        NativeBuffer chunk = new NativeBuffer(CHUNK_BYTES);
-        long at = earlier == null || !earlier.exists() ? 0 : addPrefix(file, length, earlier, manifest, chunk);
-        for (; at < length; at += CHUNK_BYTES) {
-            int bytes = (int) Math.min(CHUNK_BYTES, length - at);
-            file.read(at, chunk.address(), bytes);
-            ChunkId id = Blake3.hash(chunk.address(), bytes);
-            sink.put(id, chunk.buffer().slice(0, bytes));
-            manifest.add(at, bytes, id);
+        try (NativeBuffer chunk = new NativeBuffer(CHUNK_BYTES)) {
+            long at = earlier == null || !earlier.exists() ? 0 : addPrefix(file, length, earlier, manifest, chunk);
+            for (; at < length; at += CHUNK_BYTES) {
+                int bytes = (int) Math.min(CHUNK_BYTES, length - at);
+                file.read(at, chunk.address(), bytes);
+                ChunkId id = Blake3.hash(chunk.address(), bytes);
+                sink.put(id, chunk.buffer().slice(0, bytes));
+                manifest.add(at, bytes, id);
+            }
+            ChunkId root = ManifestStore.write(manifest.build(), sink);
+            sink.sync();
+            return root.hex();
         }
-        ChunkId root = ManifestStore.write(manifest.build(), sink);
-        sink.sync();
-        return root.hex();
     }
 
     /** Comparing the last whole chunk is enough, because a record is never encrypted to the same bytes twice. */

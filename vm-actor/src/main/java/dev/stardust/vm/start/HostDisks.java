@@ -1,5 +1,4 @@
 package dev.stardust.vm.start;
-import dev.stardust.vm.catalog.HostEntry;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -17,6 +16,7 @@ import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.background.BlockingTasks;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.disk.OutboxFile;

@@ -147,7 +147,9 @@ public final class WorkerMove {
     }
 
     private static JsonNode ask(RemoteMachine machine, String operation, Object arguments) {
-        return machine.requestWhilePaused(operation, arguments).toCompletableFuture().join();
+        return machine.requestWhilePaused(operation, arguments)
+                .toCompletableFuture()
+                .join();
     }
 
     /** One move. Closing it resumes the guest, in the old or the new worker. */

@@ -465,8 +465,8 @@ public final class HostVolumes {
     }
 
     private static void copy(Path image, DeltaVolume disk) throws IOException {
-        NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
-        try (NativeFile file = NativeFile.openRead(image)) {
+        try (NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
+                NativeFile file = NativeFile.openRead(image)) {
             long end = file.size();
             for (long at = file.nextData(0); at < end; at = file.nextData(at)) {
                 for (long hole = file.nextHole(at); at < hole; at += DeltaVolume.BLOCK_BYTES) {

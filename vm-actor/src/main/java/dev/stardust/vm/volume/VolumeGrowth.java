@@ -70,8 +70,9 @@ public final class VolumeGrowth {
             return;
         }
         Optional<VolumeEntry> entry = ids.confirmed().get().map(all -> all.get(volume.name()));
-        boolean isInSnapshot = volumes.tasks().find(HostTasks.Subject.ofVolume(volume.name())).isPresent();
-if (!isInSnapshot && entry.isPresent() && (long) entry.get().sizeMib() << 20 > sizeBytes(volume.name())) {
+        boolean isInSnapshot =
+                volumes.tasks().find(HostTasks.Subject.ofVolume(volume.name())).isPresent();
+        if (!isInSnapshot && entry.isPresent() && (long) entry.get().sizeMib() << 20 > sizeBytes(volume.name())) {
             volumes.lock(volume).close(); // Waits for a stopped machine to release it.
             extendUnused(volume.name(), (long) entry.get().sizeMib() << 20);
         }

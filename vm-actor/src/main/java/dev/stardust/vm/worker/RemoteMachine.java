@@ -1,6 +1,4 @@
 package dev.stardust.vm.worker;
-import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.hypervisor.libc.HostFacts;
 
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
@@ -9,6 +7,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Watchdog;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.libc.HostFacts;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineException;
@@ -188,7 +188,8 @@ public final class RemoteMachine implements Machine {
         AtomicLong counted = new AtomicLong();
         return Watchdog.watch(
                 Background.shared(),
-                request(op, args, timeout), STALL_LIMIT,
+                request(op, args, timeout),
+                STALL_LIMIT,
                 () -> {
                     long mib = activity.measure();
                     progress.addAndGet(mib - counted.getAndSet(mib));

@@ -128,25 +128,27 @@ final class GeneratedDisk {
 
     /** Each chunk is verified against its id. */
     private void readBack(MachineDisk from) throws IOException {
-        NativeBuffer buffer = new NativeBuffer(1 << 20);
-        for (long at :
-                List.of(0L, dataBytes / 2, dataBytes - buffer.capacity(), from.sizeBytes() - buffer.capacity())) {
-            from.read(at, buffer.address(), buffer.capacity());
+        try (NativeBuffer buffer = new NativeBuffer(1 << 20)) {
+            for (long at :
+                    List.of(0L, dataBytes / 2, dataBytes - buffer.capacity(), from.sizeBytes() - buffer.capacity())) {
+                from.read(at, buffer.address(), buffer.capacity());
+            }
         }
     }
 
     /** Writes one MiB in each of several random places. */
     private void change() throws IOException {
         byte[] content = new byte[1 << 20];
-        NativeBuffer buffer = new NativeBuffer(content.length);
-        for (int i = 0; i < CHANGED_MIB; i++) {
-            random.nextBytes(content);
-            buffer.buffer().put(0, content);
-            long offset = random.nextLong(dataBytes >> 20) << 20;
-            disk.write(offset, buffer.address(), content.length);
-            changes.put(offset, content.clone());
+        try (NativeBuffer buffer = new NativeBuffer(content.length)) {
+            for (int i = 0; i < CHANGED_MIB; i++) {
+                random.nextBytes(content);
+                buffer.buffer().put(0, content);
+                long offset = random.nextLong(dataBytes >> 20) << 20;
+                disk.write(offset, buffer.address(), content.length);
+                changes.put(offset, content.clone());
+            }
+            disk.flush();
         }
-        disk.flush();
     }
 
     private void grow() throws IOException {
@@ -170,13 +172,14 @@ final class GeneratedDisk {
     private void migrate() throws IOException {
         DiskChunks chunks = disk.transfer().chunks();
         try (MachineDisk target = open(new DiskSeed(maps, store).addChunks(unwritten("moved"), chunks))) {
-            NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
-            DirtyBlocks blocks = disk.transfer().blocksBeyond(chunks);
-            for (long number = blocks.next(0); number < blocks.size(); number = blocks.next(number + 1)) {
-                disk.readBlock(number, block.address());
-                target.writeBlock(number, block.address());
+            try (NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES)) {
+                DirtyBlocks blocks = disk.transfer().blocksBeyond(chunks);
+                for (long number = blocks.next(0); number < blocks.size(); number = blocks.next(number + 1)) {
+                    disk.readBlock(number, block.address());
+                    target.writeBlock(number, block.address());
+                }
+                requireChanges(target);
             }
-            requireChanges(target);
         }
     }
 
@@ -205,11 +208,12 @@ final class GeneratedDisk {
     }
 
     private void requireChanges(MachineDisk copy) throws IOException {
-        NativeBuffer buffer = new NativeBuffer(1 << 20);
-        for (Map.Entry<Long, byte[]> change : changes.entrySet()) {
-            copy.read(change.getKey(), buffer.address(), buffer.capacity());
-            if (buffer.buffer().mismatch(ByteBuffer.wrap(change.getValue())) >= 0) {
-                throw new IOException("the copy lacks the change at byte " + change.getKey());
+        try (NativeBuffer buffer = new NativeBuffer(1 << 20)) {
+            for (Map.Entry<Long, byte[]> change : changes.entrySet()) {
+                copy.read(change.getKey(), buffer.address(), buffer.capacity());
+                if (buffer.buffer().mismatch(ByteBuffer.wrap(change.getValue())) >= 0) {
+                    throw new IOException("the copy lacks the change at byte " + change.getKey());
+                }
             }
         }
     }

@@ -118,15 +118,16 @@ final class ChunkSizePart {
     }
 
     private static void cut(Path image, FastCdc cdc, ChunkSink sink) throws IOException {
-        NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
-        try (RawFile file = RawFile.open(image);
-                DataChunker chunker = new DataChunker(sink, cdc, THREADS)) {
-            for (int n = file.read(window.address(), WINDOW_BYTES);
-                    n > 0;
-                    n = file.read(window.address(), WINDOW_BYTES)) {
-                chunker.data(file.offset(), window.address(), n);
+        try (NativeBuffer window = new NativeBuffer(WINDOW_BYTES)) {
+            try (RawFile file = RawFile.open(image);
+                    DataChunker chunker = new DataChunker(sink, cdc, THREADS)) {
+                for (int n = file.read(window.address(), WINDOW_BYTES);
+                        n > 0;
+                        n = file.read(window.address(), WINDOW_BYTES)) {
+                    chunker.data(file.offset(), window.address(), n);
+                }
+                chunker.finish(file.sizeBytes());
             }
-            chunker.finish(file.sizeBytes());
         }
     }
 }

@@ -55,19 +55,20 @@ record DiskCopies(long nominalBytes, long sparseBytes, long baseBytes, long over
     }
 
     private static void export(Volume disk, Path target) throws IOException {
-        NativeBuffer block = new NativeBuffer(BLOCK_BYTES);
-        long size = disk.sizeBytes();
-        try (RandomAccessFile file = new RandomAccessFile(target.toFile(), "rw")) {
-            file.setLength(size);
-            for (long at = 0; at < size; at += BLOCK_BYTES) {
-                int length = (int) Math.min(BLOCK_BYTES, size - at);
-                if (disk.extent(at, length) == -length) {
-                    continue;
-                }
-                disk.read(at, block.address(), length);
-                ByteBuffer data = block.buffer().duplicate().limit(length);
-                while (data.hasRemaining() && !NativeBuffer.isZero(block.address(), length)) {
-                    file.getChannel().write(data, at + data.position());
+        try (NativeBuffer block = new NativeBuffer(BLOCK_BYTES)) {
+            long size = disk.sizeBytes();
+            try (RandomAccessFile file = new RandomAccessFile(target.toFile(), "rw")) {
+                file.setLength(size);
+                for (long at = 0; at < size; at += BLOCK_BYTES) {
+                    int length = (int) Math.min(BLOCK_BYTES, size - at);
+                    if (disk.extent(at, length) == -length) {
+                        continue;
+                    }
+                    disk.read(at, block.address(), length);
+                    ByteBuffer data = block.buffer().duplicate().limit(length);
+                    while (data.hasRemaining() && !NativeBuffer.isZero(block.address(), length)) {
+                        file.getChannel().write(data, at + data.position());
+                    }
                 }
             }
         }

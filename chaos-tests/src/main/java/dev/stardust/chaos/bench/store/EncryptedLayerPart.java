@@ -32,12 +32,13 @@ record EncryptedLayerPart(Path folder, int rounds) {
                 Volume plain = open(folder, store);
                 Volume encrypted = open(secret, store)) {
             for (int kib : List.of(4, 1024)) {
-                NativeBuffer buffer = new NativeBuffer(kib << 10);
-                for (boolean writes : List.of(true, false)) {
-                    table.row(
-                            (writes ? "write, " : "read, ") + kib + " KiB",
-                            measure(plain, buffer, writes),
-                            measure(encrypted, buffer, writes));
+                try (NativeBuffer buffer = new NativeBuffer(kib << 10)) {
+                    for (boolean writes : List.of(true, false)) {
+                        table.row(
+                                (writes ? "write, " : "read, ") + kib + " KiB",
+                                measure(plain, buffer, writes),
+                                measure(encrypted, buffer, writes));
+                    }
                 }
             }
         } finally {

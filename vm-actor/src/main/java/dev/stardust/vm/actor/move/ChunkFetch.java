@@ -78,23 +78,24 @@ public final class ChunkFetch {
                 totalBytes.addAndGet(manifests.get(manifests.size() - 1).dataBytes());
             }
         }
-        NativeBuffer content = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
-        for (Manifest manifest : manifests) {
-            for (int first = 0; first < manifest.count(); first += batchChunks) {
-                Set<ChunkId> missing = new LinkedHashSet<>();
-                long bytes = 0;
-                for (int i = first; i < Math.min(manifest.count(), first + batchChunks); i++) {
-                    bytes += manifest.length(i);
-                    if (!chunks.store().seemsToHave(manifest.id(i)) && !recover(manifest, i, earlier, content)) {
-                        missing.add(manifest.id(i));
+        try (NativeBuffer content = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES)) {
+            for (Manifest manifest : manifests) {
+                for (int first = 0; first < manifest.count(); first += batchChunks) {
+                    Set<ChunkId> missing = new LinkedHashSet<>();
+                    long bytes = 0;
+                    for (int i = first; i < Math.min(manifest.count(), first + batchChunks); i++) {
+                        bytes += manifest.length(i);
+                        if (!chunks.store().seemsToHave(manifest.id(i)) && !recover(manifest, i, earlier, content)) {
+                            missing.add(manifest.id(i));
+                        }
                     }
+                    missing.removeIf(deferred::contains);
+                    bring(missing);
+                    doneBytes.addAndGet(bytes);
                 }
-                missing.removeIf(deferred::contains);
-                bring(missing);
-                doneBytes.addAndGet(bytes);
             }
+            chunks.store().sync();
         }
-        chunks.store().sync();
     }
 
     /** The other host has already made these bytes a chunk, so they are not private. */

@@ -177,10 +177,10 @@ public final class HostMirrors implements AutoCloseable {
     }
 
     public boolean allHostsHaveLevel(int level) {
-return context.catalog().now().allHaveLevel(level);
-}
+        return context.catalog().now().allHaveLevel(level);
+    }
 
-/** Whether new mirrors may be created. */
+    /** Whether new mirrors may be created. */
     public boolean areEnabled() {
         return started && Mirrors.areEnabled(context.catalog().now());
     }

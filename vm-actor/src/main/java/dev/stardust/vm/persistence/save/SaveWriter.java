@@ -44,26 +44,28 @@ public final class SaveWriter implements AutoCloseable {
 
     /** Starts a new file. */
     public static SaveWriter create(Output output, byte[] vmKey) throws IOException {
-        NativeBuffer record = new NativeBuffer(SaveFormat.BUFFER_BYTES);
-        long id = record.address() + SaveFormat.HEADER_BYTES - KIND_AT;
-        record.buffer()
-                .duplicate()
-                .order(ByteOrder.LITTLE_ENDIAN)
-                .putInt(SaveFormat.MAGIC)
-                .putInt(SaveFormat.VERSION);
-        SaveFormat.randomize(id, KIND_AT);
-        output.write(0, record.address(), SaveFormat.HEADER_BYTES);
-        byte[] key = SaveFormat.fileKey(vmKey, record.address());
-        NativeBuffer.copy(id, record.address(), KIND_AT);
-        return new SaveWriter(output, key, record, SaveFormat.HEADER_BYTES);
+        try (NativeBuffer record = new NativeBuffer(SaveFormat.BUFFER_BYTES)) {
+            long id = record.address() + SaveFormat.HEADER_BYTES - KIND_AT;
+            record.buffer()
+                    .duplicate()
+                    .order(ByteOrder.LITTLE_ENDIAN)
+                    .putInt(SaveFormat.MAGIC)
+                    .putInt(SaveFormat.VERSION);
+            SaveFormat.randomize(id, KIND_AT);
+            output.write(0, record.address(), SaveFormat.HEADER_BYTES);
+            byte[] key = SaveFormat.fileKey(vmKey, record.address());
+            NativeBuffer.copy(id, record.address(), KIND_AT);
+            return new SaveWriter(output, key, record, SaveFormat.HEADER_BYTES);
+        }
     }
 
     /** Continues a file after the record that ends at {@code position}, and drops the rest. */
     public static SaveWriter append(NativeFile file, byte[] vmKey, long position) throws IOException {
-        NativeBuffer record = new NativeBuffer(SaveFormat.BUFFER_BYTES);
-        file.read(position - KIND_AT, record.address(), KIND_AT);
-        file.truncate(position);
-        return new SaveWriter(file::write, SaveFormat.fileKey(vmKey, file), record, position);
+        try (NativeBuffer record = new NativeBuffer(SaveFormat.BUFFER_BYTES)) {
+            file.read(position - KIND_AT, record.address(), KIND_AT);
+            file.truncate(position);
+            return new SaveWriter(file::write, SaveFormat.fileKey(vmKey, file), record, position);
+        }
     }
 
     /** Returns the length of the output. */
