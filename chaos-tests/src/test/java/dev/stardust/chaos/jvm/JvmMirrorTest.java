@@ -203,6 +203,9 @@ class JvmMirrorTest extends OnThreeHosts {
     @Test
     void aStaleCopyIsRepairedBeforeItsHostStartsTheVm() throws Exception {
         runOn("node-2", " --restart always");
+        user.out("stop db");
+        user.out("volume resize rows 64MiB");
+        user.out("start db");
         user.awaitFailoverReady("db");
         user.out("drain node-1");
         cluster.stopNode("node-3");
@@ -215,6 +218,7 @@ class JvmMirrorTest extends OnThreeHosts {
 
         user.await("/vms/db", "host", "node-3");
         assertEquals("first second", rows());
+        assertEquals(64 << 20, user.get("/volumes/rows").path("sizeBytes").asLong());
     }
 
     @Test

@@ -176,7 +176,7 @@ class ContainersTest {
         if (new BigInteger(capabilities, 16).testBit(sysResource)) {
             user.out("volume resize small 300MiB");
         } else {
-            assertRefused("lacks CAP_SYS_RESOURCE", user.type("volume resize small 300MiB"));
+            assertRefused("has not: the node lacks CAP_SYS_RESOURCE", user.type("volume resize small 300MiB"));
             String device = "$(busybox awk '$5 == \"/data\" { print $3 }' /proc/self/mountinfo)";
             Path sectors =
                     Path.of("/sys/dev/block", user.shell("db", "echo " + device).strip(), "size");

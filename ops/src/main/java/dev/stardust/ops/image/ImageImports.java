@@ -64,6 +64,7 @@ public record ImageImports(
 
     /** Imports an image: stores all its files as chunks, then registers it in one transaction. */
     public CompletionStage<Imported> importImage(Images.Import request, Job job) {
+        job.allowCancel();
         Names.require("an image", request.name());
         Path file = Names.readable(settings, request.path());
         BootRequest boot = request.boot() == null ? BootRequest.AUTO : BootRequest.of(request.boot());

@@ -31,6 +31,7 @@ public record VolumeImporter(
         Supplier<FileExecutor> io,
         VolumeContents contents) {
     public CompletionStage<Volume> importFile(String name, Volumes.FromFile request, Job job) {
+        job.allowCancel();
         Path file = Names.readable(settings, request.path());
         int wantedMib = request.size() == null ? 0 : VolumeRules.sizeMib(request.size());
         return catalog.get().current().thenCompose(picture -> {

@@ -168,7 +168,8 @@ public record VolumeService(
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "volume " + grown.name() + " has grown, but its file system has not: " + reply.message()
-                            + ". Repeat the command, or run 'stardust restart " + reply.vm() + "'");
+                            + ". Run 'stardust restart " + reply.vm() + "' to use all " + (grown.sizeBytes() >> 20)
+                            + " MiB");
         }
         return grown;
     }

@@ -347,7 +347,10 @@ public final class FailoverPlan {
                         LeftBehind.name(source, vm), Long.toString(step.from().epoch()))));
         for (VolumeMount volume : step.entry().spec().extras().volumes()) {
             VolumeEntry known = picture.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(source, 0));
-            ops.add(Kind.VOLUMES.put(volume.name(), known.movedTo(step.to()).sized(volume.sizeMib())));
+            // Other volumes are created again from the VM's spec, which does not know of a later resize.
+            boolean keepsData = volume.readOnly() || volume.replicated() != null;
+            int sizeMib = keepsData ? Math.max(known.sizeMib(), volume.sizeMib()) : volume.sizeMib();
+            ops.add(Kind.VOLUMES.put(volume.name(), known.movedTo(step.to()).sized(sizeMib)));
         }
         return ops;
     }

@@ -160,7 +160,8 @@ final class ShimConnection implements AutoCloseable {
         try {
             String response = send(what, arguments) ? responses.take() : "error the container is not running";
             if (!response.startsWith("ok ")) {
-                throw new MachineException("the container's " + what + " request failed: " + argument(response));
+                String context = what == Request.GROW ? "" : "the container's " + what + " request failed: ";
+                throw new MachineException(context + argument(response));
             }
             return argument(response);
         } catch (InterruptedException e) {
