@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.testing.PowerCutFile;
-import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,7 +55,9 @@ class DeltaVolumePowerCutTest {
             assertTrue(sizeBytes == acknowledged || sizeBytes == acknowledged + 4096, sizeBytes + " bytes");
             assertArrayEquals(data, Disks.read(reopened, 4096, 4096));
         } finally {
-            FileTree.delete(folder);
+            Files.delete(file);
+            Files.delete(after);
+            Files.delete(folder);
         }
     }
 
