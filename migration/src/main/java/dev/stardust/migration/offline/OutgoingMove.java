@@ -1,4 +1,5 @@
 package dev.stardust.migration.offline;
+import java.util.concurrent.atomic.AtomicReference;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.DirtyBlocks;
@@ -89,13 +90,25 @@ final class OutgoingMove extends MoveSide {
                 new OfflineMoves.Offer(records, parts, replies.session(), terms.mibPerSecond(), copiedBlocks(picture)));
         StreamWriter link =
                 new StreamWriter(resources.add(transport.openSender(Json.read(session, StreamSession.class))));
-        var unused = cancelled.thenRun(link::cancel);
+        // A finished move is kept for its progress, and must not keep its buffers.
+        AtomicReference<StreamWriter> open = new AtomicReference<>(link);
+        var unused = cancelled.thenRun(() -> Optional.ofNullable(open.get()).ifPresent(StreamWriter::cancel));
+        try {
+            sendOver(link, replies, session, resources);
+        } finally {
+            open.set(null);
+            long done = doneBlocks.getAsLong();
+            doneBlocks = () -> done;
+        }
+        awaitTarget();
+    }
+
+    private void sendOver(StreamWriter link, StreamReceiver replies, String session, SessionResources resources) throws IOException {
         link.pace(terms.mibPerSecond());
         link.awaitTarget();
         boolean compares =
                 Json.read(session, JsonNode.class).path(OfflineMoves.COMPARES).asBoolean();
         send(link, compares ? new TargetBlocks(replies, link) : TargetBlocks.EMPTY, resources);
-        awaitTarget();
     }
 
     /** Counts the blocks of the mirrors of which the target has never had a complete copy. */
