@@ -41,6 +41,7 @@ public final class NativeBuffer implements AutoCloseable {
 
     /** Keeps the memory allocated up to this point. It frees nothing, so the buffer stays usable. */
     @Override
+    @SuppressWarnings("ReachabilityFenceUsage") // A try-with-resources statement is the finally block.
     public void close() {
         Reference.reachabilityFence(this);
     }
@@ -57,8 +58,11 @@ public final class NativeBuffer implements AutoCloseable {
     public static void copyFrom(ByteBuffer source, long address) {
         int length = source.remaining();
         if (source.isDirect()) {
-            UnsafeApi.copyMemory(addressOf(source), address, length);
-            Reference.reachabilityFence(source);
+            try {
+                UnsafeApi.copyMemory(addressOf(source), address, length);
+            } finally {
+                Reference.reachabilityFence(source);
+            }
         } else {
             long offset = BufferUtil.ARRAY_BASE_OFFSET + BufferUtil.arrayOffset(source) + source.position();
             UnsafeApi.copyMemory(BufferUtil.array(source), offset, null, address, length);

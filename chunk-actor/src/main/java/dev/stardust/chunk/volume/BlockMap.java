@@ -4,7 +4,6 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
-import java.lang.ref.Reference;
 import org.agrona.collections.Long2LongHashMap;
 
 /**
@@ -42,9 +41,10 @@ final class BlockMap {
     private void allocate(int p) throws IOException {
         if (sequences.get(p) == 0) {
             DeltaFormat.putMapPage(page.buffer(), p, 1, null);
-            file.write(layout.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
-            file.write(layout.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
-            Reference.reachabilityFence(page); // The map of a new file is not used again.
+            try (page) { // The map of a new file is not used again.
+                file.write(layout.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
+                file.write(layout.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
+            }
             sequences.put(p, 1);
         }
     }

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
@@ -409,7 +410,7 @@ public final class MachineDisk implements Volume {
     /** Returns the former image. */
     private synchronized Volume extendOnto(Volume image, ChunkId origin) throws IOException {
         deduplication.cancel();
-        TreeMap<Integer, DeltaVolume> all = allLayers();
+        NavigableMap<Integer, DeltaVolume> all = allLayers();
         // Layer 0 goes last: its header commits the growth.
         for (Map.Entry<Integer, DeltaVolume> layer : all.descendingMap().entrySet()) {
             layer.getValue().growFile(image.sizeBytes(), DiskLayers.below(layer.getKey(), origin));
@@ -419,7 +420,7 @@ public final class MachineDisk implements Volume {
         return former;
     }
 
-    private synchronized TreeMap<Integer, DeltaVolume> allLayers() {
+    private synchronized NavigableMap<Integer, DeltaVolume> allLayers() {
         TreeMap<Integer, DeltaVolume> all = new TreeMap<>(layers);
         all.put(0, first);
         if (next != null) {

@@ -1,5 +1,4 @@
 package dev.stardust.migration.offline;
-import java.util.concurrent.atomic.AtomicReference;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.DirtyBlocks;
@@ -38,6 +37,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -103,7 +103,8 @@ final class OutgoingMove extends MoveSide {
         awaitTarget();
     }
 
-    private void sendOver(StreamWriter link, StreamReceiver replies, String session, SessionResources resources) throws IOException {
+    private void sendOver(StreamWriter link, StreamReceiver replies, String session, SessionResources resources)
+            throws IOException {
         link.pace(terms.mibPerSecond());
         link.awaitTarget();
         boolean compares =

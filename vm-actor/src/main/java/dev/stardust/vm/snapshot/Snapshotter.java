@@ -198,7 +198,7 @@ public final class Snapshotter {
 
     private CompletionStage<Export> capture(
             ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options, Map<String, String> precopy) {
-        return precopy(vm, machine, options, precopy)
+        return precopy(machine, options, precopy)
                 .thenCompose(done -> hooks.beforePause().get())
                 .thenCompose(done -> export(vm, machine, hooks, options))
                 .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
@@ -229,8 +229,7 @@ public final class Snapshotter {
     }
 
     /** Writes out memory before the pause. An older worker cannot, and writes all of it during the pause. */
-    private CompletionStage<?> precopy(
-            ResolvedSpec vm, RemoteMachine machine, Keeping options, Map<String, String> arguments) {
+    private CompletionStage<?> precopy(RemoteMachine machine, Keeping options, Map<String, String> arguments) {
         if (options.disksAlone()) {
             return CompletableFuture.completedStage(null);
         }
