@@ -22,7 +22,9 @@ class ResourceHistoryTest {
 
     @Test
     void oneMountThatStaysIsALeak() {
-        assertEquals(List.of("mounts went from 0 to 1 in the empty cluster"), leaks(NodeResource.MOUNTS, 0, 1, 4, 4));
+        assertEquals(
+                List.of("mounts and loop devices went from 0 to 1 in the empty cluster"),
+                leaks(NodeResource.MOUNTS, 0, 1, 4, 4));
     }
 
     private static List<String> leaks(NodeResource resource, long start, long end, long... samples) {
