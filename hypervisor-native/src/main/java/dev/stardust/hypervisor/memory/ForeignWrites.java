@@ -84,10 +84,15 @@ public final class ForeignWrites implements AutoCloseable {
      * Adds the pages that were written since the last call. A concurrent write is reported by this call or the next.
      */
     public void collect(DirtyBitmap into) {
-        long end = address + sizeBytes;
+        collect(into, 0, sizeBytes);
+    }
+
+    /** Like {@link #collect(DirtyBitmap)}, for a part of the mapping. Internal: not part of the supported API. */
+    public void collect(DirtyBitmap into, long offset, long bytes) {
+        long end = address + Math.min(sizeBytes, offset + bytes);
         long inverted = shared ? 0 : OF_FILE;
         long anyOf = shared ? 0 : PRESENT | SWAPPED;
-        for (long from = address; from < end; from = argument.getLong(WALK_END_AT)) {
+        for (long from = address + offset; from < end; from = argument.getLong(WALK_END_AT)) {
             int found = Libc.check(
                     ioctl(
                             pageMap,

@@ -27,15 +27,20 @@ public final class TouchedPages {
 
     private TouchedPages() {}
 
+    /** Returns the offset of the first data at or after an offset of a sparse file, or -1. Internal: not part of the supported API. */
+    public static long nextData(int fd, long offset) {
+        long data = Libc.C.lseek(fd, offset, SEEK_DATA);
+        return data < 0 && Libc.errno() == Errno.ENXIO ? -1 : Libc.check(data, "lseek to the next data in the guest's memory file");
+    }
+
     /** Adds the pages that hold data in a sparse file that was initially empty. */
     public static void ofFile(int fd, long sizeBytes, DirtyBitmap into) {
         long hole = 0;
         while (hole < sizeBytes) {
-            long data = Libc.C.lseek(fd, hole, SEEK_DATA);
-            if (data < 0 && Libc.errno() == Errno.ENXIO) {
+            long data = nextData(fd, hole);
+            if (data < 0) {
                 return;
             }
-            Libc.check(data, "lseek to the next data in the guest's memory file");
             hole = Libc.check(Libc.C.lseek(fd, data, SEEK_HOLE), "lseek to the next hole in the guest's memory file");
             into.setBytes(data, hole - data);
         }

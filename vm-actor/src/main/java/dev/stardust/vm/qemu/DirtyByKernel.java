@@ -1,4 +1,6 @@
 package dev.stardust.vm.qemu;
+import dev.stardust.hypervisor.memory.TouchedPages;
+import dev.stardust.hypervisor.memory.GuestMemory;
 
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.ForeignWrites;
@@ -10,11 +12,14 @@ import dev.stardust.hypervisor.memory.ForeignWrites;
 final class DirtyByKernel implements WriteLog {
     private final ForeignWrites writes;
     private final BasePages clone;
+    private final UsedSections used;
     private final DirtyBitmap fresh;
     private final DirtyBitmap untold;
 
     /** @param clone null if QEMU's RAM is shared with this process */
-    DirtyByKernel(ForeignWrites writes, long sizeBytes, BasePages clone) {
+    DirtyByKernel(ForeignWrites writes, GuestMemory memory, BasePages clone) {
+        long sizeBytes = memory.sizeBytes();
+        used = new UsedSections(offset -> TouchedPages.nextData(memory.file(), offset));
         this.writes = writes;
         this.clone = clone;
         fresh = DirtyBitmap.forBytes(sizeBytes);
@@ -31,8 +36,11 @@ final class DirtyByKernel implements WriteLog {
 
     @Override
     public void refresh() {
-        writes.collect(fresh);
-        if (clone != null) {
+        if (clone == null) {
+            // Write protection gives every page of a shared mapping a page table entry, which a scan would have to read.
+            used.forEach((offset, bytes) -> writes.collect(fresh, offset, bytes));
+        } else {
+            writes.collect(fresh);
             clone.refresh(fresh);
         }
         fresh.drainInto(untold);

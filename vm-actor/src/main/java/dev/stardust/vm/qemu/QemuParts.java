@@ -328,12 +328,12 @@ final class QemuParts {
 
     /** Starts dirty page tracking. Afterwards {@link GuestMemory#addTouched} includes all earlier writes. */
     WriteLog logWrites() {
-        long bytes = memory().sizeBytes();
+        GuestMemory ram = memory();
         awaitStart();
         Optional<ForeignWrites> writes = spec.hasOutsideWriter()
                 ? Optional.empty()
                 : qemu.watch().begin(qemu.process().pid(), spec.reachableBytes(), basePages == null);
-        WriteLog log = writes.<WriteLog>map(exact -> new DirtyByKernel(exact, bytes, basePages))
+        WriteLog log = writes.<WriteLog>map(exact -> new DirtyByKernel(exact, ram, basePages))
                 .orElseGet(() -> new DirtyByHash(memory, host.hasher(), this::refresh));
         try {
             log.refresh();
