@@ -79,6 +79,8 @@ enum {
     T_VALUE,
     T_PARTIAL,
     T_SERVER = 30,
+    T_LIMIT,
+    T_SYSCTL,
     T_WINDOW = 64,
     T_OWNER,
     T_GROUP,
@@ -109,6 +111,7 @@ enum {
     OP_DISK_REQUEST = 19,
     OP_PUT_FILE = 30,
     OP_MOUNT_FILE,
+    OP_MOUNT_SHARED,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

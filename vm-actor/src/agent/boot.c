@@ -156,6 +156,7 @@ static bool boot_own(char **arguments, char **variables) {
     if (persistent_is_wanted()) {
         modules_for("persistent");
     }
+    modules_for("nfs");
     if (!root_switch()) {
         return false;
     }

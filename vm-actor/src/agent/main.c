@@ -14,6 +14,7 @@
 #include "hotplug/hotplug.h"
 #include "modules.h"
 #include "network.h"
+#include "nfs/nfs.h"
 #include "persistent/persistent.h"
 #include "poll.h"
 #include "power.h"
@@ -170,6 +171,9 @@ int main(int count, char **arguments) {
     }
     if (count == 3 && strcmp(arguments[1], "--check") == 0) {
         return atoi(arguments[2]) == 0 || network_answers((uint16_t)atoi(arguments[2])) ? 0 : 1;
+    }
+    if (count == 2 && strcmp(arguments[1], "--serve-volume") == 0) {
+        return nfs_serve();
     }
     if (count == 2 && strcmp(arguments[1], "--vectors") == 0) {
         selftest_run(false);

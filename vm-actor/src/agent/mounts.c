@@ -149,7 +149,9 @@ void mounts_end(void) {
     FILE *mounts = setmntent("/proc/self/mounts", "re");
     struct mntent *mount_entry;
     while (mounts != NULL && count < MAX_MOUNTS && (mount_entry = getmntent(mounts)) != NULL) {
-        if (strcmp(mount_entry->mnt_dir, "/") != 0 && strncmp(mount_entry->mnt_fsname, "/dev/", 5) == 0) {
+        /* A file server keeps the locks of a client that has not unmounted until its lease expires. */
+        if (strcmp(mount_entry->mnt_dir, "/") != 0
+            && (strncmp(mount_entry->mnt_fsname, "/dev/", 5) == 0 || strcmp(mount_entry->mnt_type, "nfs4") == 0)) {
             folders[count++] = strdup(mount_entry->mnt_dir);
         }
     }

@@ -115,16 +115,29 @@ bool address_remove(int interface, uint32_t address, uint8_t prefix) {
     return send_request(&request);
 }
 
-bool route_default(int interface, uint32_t gateway, uint32_t metric) {
+static struct request route_request(int interface, uint32_t gateway, uint8_t table) {
     struct request request = begin(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, sizeof request.body.route);
     request.body.route.rtm_family = AF_INET;
-    request.body.route.rtm_table = RT_TABLE_MAIN;
+    request.body.route.rtm_table = table;
     request.body.route.rtm_protocol = RTPROT_BOOT;
     request.body.route.rtm_scope = RT_SCOPE_UNIVERSE;
     request.body.route.rtm_type = RTN_UNICAST;
     request.body.route.rtm_flags = RTNH_F_ONLINK; /* The gateway may be outside the address's subnet. */
     add_number(&request, RTA_GATEWAY, htonl(gateway));
     add_number(&request, RTA_OIF, (uint32_t)interface);
+    return request;
+}
+
+bool route_default(int interface, uint32_t gateway, uint32_t metric) {
+    struct request request = route_request(interface, gateway, RT_TABLE_MAIN);
     add_number(&request, RTA_PRIORITY, metric);
+    return send_request(&request);
+}
+
+bool route_loopback(int interface, uint32_t destination, uint32_t gateway, uint32_t source) {
+    struct request request = route_request(interface, gateway, RT_TABLE_LOCAL);
+    request.body.route.rtm_dst_len = 32;
+    add_number(&request, RTA_DST, htonl(destination));
+    add_number(&request, RTA_PREFSRC, htonl(source));
     return send_request(&request);
 }

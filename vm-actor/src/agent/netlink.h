@@ -17,5 +17,7 @@ bool address_add(int interface, uint32_t address, uint8_t prefix);
 bool address_remove(int interface, uint32_t address, uint8_t prefix);
 /* Sets the default route with that metric. The lowest metric wins. */
 bool route_default(int interface, uint32_t gateway, uint32_t metric);
+/* Sends the packets for one loopback address through a gateway instead, from the address `source`. */
+bool route_loopback(int interface, uint32_t destination, uint32_t gateway, uint32_t source);
 
 #endif

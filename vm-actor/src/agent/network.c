@@ -29,6 +29,7 @@ static bool given_up;
 
 /* Above the metrics of systemd-networkd and NetworkManager. */
 enum { FALLBACK_METRIC = 100000 };
+enum { DOCKER_RESOLVER = 0x7f00000b };
 
 static struct link {
     int interface; /* 0 if the entry is free */
@@ -129,6 +130,17 @@ bool network_parse(const char *text, struct address *address) {
     return good;
 }
 
+/* On a cluster network, the router also answers at the address of Docker's resolver, which many configurations name. */
+static void route_docker_resolver(int interface, const struct address *address) {
+    char name[IF_NAMESIZE];
+    if (strcmp(address->domain, "stardust.internal") == 0
+        && (if_indextoname((unsigned int)interface, name) == NULL
+            || !sysfs_write("1", "/proc/sys/net/ipv4/conf/%s/route_localnet", name)
+            || !route_loopback(interface, DOCKER_RESOLVER, address->gateway, address->address))) {
+        dprintf(2, "stardust-agent: cannot reach the name server at 127.0.0.11: %s\n", strerror(errno));
+    }
+}
+
 bool network_apply(int interface, const struct address *address) {
     struct link *link = link_of(interface);
     struct address before = link->address;
@@ -150,6 +162,7 @@ bool network_apply(int interface, const struct address *address) {
         errno = error;
         return false;
     }
+    route_docker_resolver(interface, address);
     return true;
 }
 

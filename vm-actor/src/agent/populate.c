@@ -60,6 +60,13 @@ static bool has(int volume, const char *name) {
     return faccessat(volume, name, F_OK, 0) == 0;
 }
 
+bool populate_is_unfinished(const char *path) {
+    int volume = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool unfinished = has(volume, copying) || has(volume, copied);
+    close(volume);
+    return unfinished;
+}
+
 bool populate(int covered, const char *path, bool empty) {
     int volume = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (volume < 0) {

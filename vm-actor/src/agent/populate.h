@@ -9,5 +9,7 @@
  * interrupted. Returns false with errno.
  */
 bool populate(int covered, const char *path, bool empty);
+/* Whether a copy into the volume at `path` is in progress, or was interrupted. */
+bool populate_is_unfinished(const char *path);
 
 #endif

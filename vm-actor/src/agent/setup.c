@@ -6,8 +6,11 @@
 #include "mounts.h"
 #include "options.h"
 #include "resolver.h"
+#include "rlimits.h"
+#include "sysfs.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -21,6 +24,17 @@ static bool mount_memory(const char *folder, const char *text) {
     unsigned long flags = options_read(text, MS_NOSUID | MS_NODEV | MS_NOEXEC, left);
     errno = EINVAL;
     return folder != NULL && *folder == '/' && folders_make(folder) && mount("tmpfs", folder, "tmpfs", flags, left) == 0;
+}
+
+/* Takes "PATH=VALUE", with the path below /proc/sys. */
+static const char *set_sysctl(const char *text) {
+    static char problem[256];
+    int length = (int)strcspn(text, "=");
+    if (text[length] == '=' && sysfs_write(text + length + 1, "/proc/sys/%.*s", length, text)) {
+        return NULL;
+    }
+    snprintf(problem, sizeof problem, "cannot set the sysctl %s", text);
+    return problem;
 }
 
 /*
@@ -40,7 +54,10 @@ static const char *apply(uint16_t tag, const char *before, const char *text) {
     if (tag == T_TEXT && !mount_memory(before, text)) {
         return "cannot mount a tmpfs";
     }
-    return NULL;
+    if (tag == T_LIMIT && !rlimits_add(text)) {
+        return "cannot set a resource limit";
+    }
+    return tag == T_SYSCTL ? set_sysctl(text) : NULL;
 }
 
 /* Whether the host asks for a tmpfs at /tmp, which would hide a copy of the image's files. */

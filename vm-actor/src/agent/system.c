@@ -9,6 +9,7 @@
 #include "hotplug/hotplug.h"
 #include "identity.h"
 #include "network.h"
+#include "nfs/nfs.h"
 #include "parking.h"
 #include "persistent/persistent.h"
 #include "poll.h"
@@ -274,6 +275,9 @@ void call(const struct frame *frame) {
         break;
     case OP_MOUNT_VOLUME:
         volume_mount(frame);
+        break;
+    case OP_MOUNT_SHARED:
+        nfs_mount(frame);
         break;
     case OP_PUT_FILE:
         files_put(frame);

@@ -6,6 +6,7 @@
 #include "folders.h"
 #include "grow.h"
 #include "hotplug/hotplug.h"
+#include "nfs/nfs.h"
 #include "poll.h"
 #include "populate.h"
 
@@ -42,8 +43,7 @@ static bool is_at_or_below(const char *path, const char *folder) {
     return strncmp(path, folder, length) == 0 && (path[length] == 0 || path[length] == '/');
 }
 
-/* Whether a path is a valid mount point: absolute, without empty, "." or ".." components, and not a system directory. */
-static bool is_place(const char *path) {
+bool volume_is_place(const char *path) {
     static const char *const system_folders[] = {"/proc", "/sys", "/dev", "/run"};
     if (path == NULL || path[0] != '/' || strlen(path) >= MAX_PATH) {
         return false;
@@ -77,11 +77,10 @@ static bool await_disk(const char *serial, char path[DEVICE_BYTES]) {
     return true;
 }
 
-static bool is_empty(int folder) {
-    int copy = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *all = copy < 0 ? NULL : fdopendir(copy);
+bool volume_is_empty(const char *path) {
+    DIR *all = opendir(path);
     int entries = 0;
-    while (all != NULL && readdir(all) != NULL) {
+    while (all != NULL && entries <= 2 && readdir(all) != NULL) {
         entries++;
     }
     if (all != NULL) {
@@ -90,15 +89,9 @@ static bool is_empty(int folder) {
     return all != NULL && entries <= 2;
 }
 
-/* An empty volume gets the owner of the directory that it covers. */
-static void give_owner(const char *path, const struct stat *covered) {
-    int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (folder >= 0 && is_empty(folder)
-        && (fchown(folder, covered->st_uid, covered->st_gid) < 0 || fchmod(folder, covered->st_mode & 07777) < 0)) {
+void volume_give_owner(const char *path, const struct stat *covered) {
+    if (volume_is_empty(path) && (chown(path, covered->st_uid, covered->st_gid) < 0 || chmod(path, covered->st_mode & 07777) < 0)) {
         dprintf(2, "stardust-agent: cannot change the owner of %s: %s\n", path, strerror(errno));
-    }
-    if (folder >= 0) {
-        close(folder);
     }
 }
 
@@ -137,7 +130,9 @@ static const char *mount_disk(const char *serial, const char *path, bool read_on
                                            : "the disk cannot be mounted";
     }
     if (!read_only) {
-        give_owner(path, &covered);
+        if (strcmp(path, NFS_ROOT NFS_VOLUME) != 0) { /* The clients of a file server choose the owner. */
+            volume_give_owner(path, &covered);
+        }
         grow(disk, path);
     }
     return NULL;
@@ -153,7 +148,7 @@ static const char *mount_any(const char *name, const char *path, bool is_folder,
         return "cannot create the mount point";
     }
     if (!is_folder && !read_only) {
-        give_owner(path, &covered);
+        volume_give_owner(path, &covered);
     }
     return NULL;
 }
@@ -165,13 +160,9 @@ static const char *mount_populated(const char *serial, const char *path) {
         return "cannot create the mount point";
     }
     const char *wrong = mount_any(serial, path, false, false);
-    int volume = wrong == NULL ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    bool failed = wrong == NULL && !populate(covered, path, is_empty(volume));
+    bool failed = wrong == NULL && !populate(covered, path, volume_is_empty(path));
     int error = errno;
     close(covered);
-    if (volume >= 0) {
-        close(volume);
-    }
     if (failed) {
         umount2(path, MNT_DETACH);
     }
@@ -206,7 +197,7 @@ void volume_mount(const struct frame *frame) {
     char *path = text_field(frame, T_PATH);
     bool read_only = number_field(frame, T_CODE, 0) != 0;
     struct volume *known = is_serial(serial) ? find(serial) : NULL;
-    if (!is_serial(serial) || !is_place(path)) {
+    if (!is_serial(serial) || !volume_is_place(path)) {
         fail(frame->stream, EINVAL, "a mount request needs a disk serial number or a virtio-fs tag, and a valid mount point");
     } else if (known != NULL && strcmp(known->path, path) == 0) {
         done(frame->stream);

@@ -24,6 +24,9 @@ function statusOf(summary: Summary): { label: string; tone: Tone } {
       tone: summary.status === "halted" ? "bad" : summary.status === "held" ? "warn" : "busy",
     };
   }
+  if (summary.failing) {
+    return { label: `${summary.failing} failing`, tone: "bad" };
+  }
   return summary.running > 0 ? { label: "deployed", tone: "good" } : { label: "stopped", tone: "off" };
 }
 

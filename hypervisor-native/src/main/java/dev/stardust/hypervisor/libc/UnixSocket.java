@@ -16,6 +16,7 @@ import java.nio.file.attribute.BasicFileAttributes;
  */
 public final class UnixSocket {
     private static final int SOCK_STREAM = 1;
+    private static final int SOCK_DGRAM = 2;
     private static final int SOCK_NONBLOCK = 04000;
     private static final int SOCK_CLOEXEC = 02000000;
     private static final int MSG_PEEK = 2;
@@ -103,7 +104,15 @@ public final class UnixSocket {
 
     /** Returns the connected descriptor, or a negative errno. EAGAIN means that the listener's backlog is full. */
     public static int connect(UnixAddress address) {
-        int fd = open();
+        return connect(open(), address);
+    }
+
+    /** Like {@link #connect(UnixAddress)}, for a datagram socket. */
+    static int connectDatagrams(UnixAddress address) {
+        return connect(Libc.C.socket(UnixAddress.AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), address);
+    }
+
+    private static int connect(int fd, UnixAddress address) {
         if (fd < 0) {
             return -Libc.errno();
         }

@@ -28,6 +28,12 @@ public final class SerialLog implements ConsoleBackend {
     /** The maximum log file size in bytes. */
     public static final int LIMIT = 4 << 20;
 
+    /** The largest limit that {@link #setLimit} accepts. Internal: not part of the supported API. */
+    public static final int MAX_LIMIT = 256 << 20;
+
+    /** A rotation drops the rest of a cut line if it ends within this distance. */
+    private static final int LINE_SEARCH_BYTES = 64 << 10;
+
     private static final Logger LOG = LoggerFactory.getLogger(SerialLog.class);
     private static final Set<StandardOpenOption> APPEND =
             Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.APPEND);
@@ -51,7 +57,27 @@ public final class SerialLog implements ConsoleBackend {
      * @throws UncheckedIOException if it cannot be opened for writing
      */
     public SerialLog(Path path) {
-        this(path, LIMIT);
+        this(path, limitOf(path));
+    }
+
+    private static Path limitFile(Path log) {
+        return log.resolveSibling(log.getFileName() + ".limit");
+    }
+
+    /** Sets the limit of a log for its next writer. Internal: not part of the supported API. */
+    public static void setLimit(Path log, int bytes) throws IOException {
+        Files.deleteIfExists(limitFile(log)); // The worker may have put a link there.
+        if (bytes != LIMIT) {
+            Files.writeString(limitFile(log), Integer.toString(bytes), StandardOpenOption.CREATE_NEW);
+        }
+    }
+
+    private static int limitOf(Path log) {
+        try {
+            return Math.min(MAX_LIMIT, Integer.parseInt(Files.readString(limitFile(log))));
+        } catch (IOException | NumberFormatException none) {
+            return LIMIT;
+        }
     }
 
     SerialLog(Path path, int limit) {
@@ -80,8 +106,16 @@ public final class SerialLog implements ConsoleBackend {
 
     @Override
     public synchronized void output(DirectBuffer from, int offset, int length) {
+        boolean endsLine = false;
         for (int i = 0; i < length; i++) {
-            output(from.getByte(offset + i));
+            byte value = from.getByte(offset + i);
+            endsLine |= value == '\n';
+            if (!buffer.put(value).hasRemaining()) {
+                flush();
+            }
+        }
+        if (endsLine) {
+            flush();
         }
     }
 
@@ -141,19 +175,19 @@ public final class SerialLog implements ConsoleBackend {
 
     private void keepNewerHalf() throws IOException {
         Path rest = path.resolveSibling(path.getFileName() + ".new");
-        int keep = limit / 2;
-        ByteBuffer tail = ByteBuffer.allocate(keep);
-        try (FileChannel old = FileChannel.open(path, StandardOpenOption.READ)) {
-            long from = size - keep;
-            while (tail.hasRemaining() && old.read(tail, from + tail.position()) >= 0) {}
-        }
-        tail.flip();
-        skipPartialLine(tail);
-        long dropped = size - keep + tail.position();
-        try (FileChannel out = FileChannel.open(
-                rest, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            while (tail.hasRemaining()) {
-                out.write(tail);
+        long dropped;
+        try (FileChannel old = FileChannel.open(path, StandardOpenOption.READ);
+                FileChannel out = FileChannel.open(
+                        rest,
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE,
+                        StandardOpenOption.TRUNCATE_EXISTING)) {
+            dropped = keptFrom(old, limit);
+            ByteBuffer part = ByteBuffer.allocate(LINE_SEARCH_BYTES);
+            for (old.position(dropped); old.read(part.clear()) > 0; ) {
+                for (part.flip(); part.hasRemaining(); ) {
+                    out.write(part);
+                }
             }
         }
         Files.move(rest, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
@@ -165,13 +199,17 @@ public final class SerialLog implements ConsoleBackend {
         }
     }
 
-    private static void skipPartialLine(ByteBuffer tail) {
-        for (int i = 0; i < tail.limit(); i++) {
-            if (tail.get(i) == '\n') {
-                tail.position(i + 1);
-                return;
+    /** Returns the offset in a full log at which its successor starts. Internal: not part of the supported API. */
+    public static long keptFrom(FileChannel full, int limit) throws IOException {
+        long from = Math.max(0, full.size() - limit / 2);
+        ByteBuffer start = ByteBuffer.allocate(LINE_SEARCH_BYTES);
+        while (start.hasRemaining() && full.read(start, from + start.position()) > 0) {}
+        for (int i = 0; i < start.position(); i++) {
+            if (start.get(i) == '\n') {
+                return from + i + 1;
             }
         }
+        return from;
     }
 
     @Override

@@ -16,7 +16,9 @@ import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
@@ -88,6 +90,13 @@ public final class SerialLogTimes {
             }
         }
         return marks.isEmpty() && logBytes > 0 ? OptionalLong.empty() : OptionalLong.of(logBytes);
+    }
+
+    /** Returns the time of the output from each marked offset on, in milliseconds. Internal: not part of the supported API. */
+    public NavigableMap<Long, Long> byOffset() throws IOException {
+        NavigableMap<Long, Long> times = new TreeMap<>();
+        read().forEach(mark -> times.put((long) mark.offset(), mark.atMs()));
+        return times;
     }
 
     private List<Mark> read() throws IOException {

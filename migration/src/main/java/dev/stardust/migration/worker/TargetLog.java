@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.platform.SerialLog;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -13,7 +14,7 @@ import org.agrona.DirectBuffer;
  */
 final class TargetLog implements AutoCloseable {
     /** Twice the size limit of a serial log. */
-    static final long MAX_BYTES = 8 << 20;
+    static final long MAX_BYTES = SerialLog.MAX_LIMIT + (4L << 20);
 
     private final FileChannel file;
     private final ByteBuffer piece = ByteBuffer.allocateDirect(StreamKind.MAX_LOG_BYTES);

@@ -36,7 +36,18 @@ final class JsonSchemas {
                 "disconnected",
                 type("boolean")
                         .put("description", "whether to refuse a snapshot or bundle that has a network interface"));
-        named.set(RUN, run);
+        ObjectNode service =
+                type("object").put("description", "the entry of a deployment whose settings a one-off VM gets");
+        service.putObject("properties")
+                .<ObjectNode>set("deployment", type("string"))
+                .<ObjectNode>set("entry", type("string"))
+                .set("skipBusyVolumes", type("boolean"));
+        ObjectNode oneOff = run.deepCopy();
+        oneOff.withObjectProperty("properties")
+                .putObject("service")
+                .put("$ref", DeploymentSchema.REFERENCE + "ServiceSource");
+        named.set("ServiceSource", service);
+        named.set(RUN, oneOff);
         // A bundle provides the VM's name, and a new disk may be empty.
         named.set("BundleRunSpec", run.deepCopy().without("required"));
         named.set("NewDiskSpec", named.withObjectProperty("DiskSpec").deepCopy().without("required"));

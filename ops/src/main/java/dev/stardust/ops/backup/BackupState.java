@@ -47,6 +47,7 @@ public record BackupState(
             Kind.VOLUME_SNAPSHOTS,
             Kind.DEPLOYMENTS,
             Kind.REVISIONS,
+            Kind.SCHEDULES,
             Kind.QUOTAS,
             Kind.SECRETS,
             Kind.SECRET_VERSIONS,

@@ -97,6 +97,7 @@ public record BundlePacker(
     }
 
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
+        SaveRestrictions.requireUnshared(now);
         if (Boolean.TRUE.equals(request.memory())) {
             SaveRestrictions.requireSavableMemory(now);
         }

@@ -16,6 +16,7 @@ import java.util.function.Function;
  * @param container whether the services run as containers instead of VMs
  * @param reader returns the text of a file, whose path may be relative to {@code directory}
  * @param uploaded whether the project is a copy on a node, so that it must not refer to files outside {@code directory}
+ * @param binds what becomes of bound directories; paths may also be absolute
  */
 public record ComposeOptions(
         List<Path> files,
@@ -26,4 +27,19 @@ public record ComposeOptions(
         String name,
         boolean container,
         Function<Path, String> reader,
-        boolean uploaded) {}
+        boolean uploaded,
+        Binds binds) {
+    /** Options that share bound directories with the host. */
+    public ComposeOptions(
+            List<Path> files,
+            Path directory,
+            Map<String, String> environment,
+            List<Path> envFiles,
+            List<String> profiles,
+            String name,
+            boolean container,
+            Function<Path, String> reader,
+            boolean uploaded) {
+        this(files, directory, environment, envFiles, profiles, name, container, reader, uploaded, Binds.ON_HOST);
+    }
+}

@@ -40,13 +40,29 @@ final class LongForms {
 
     void apply(Value file) {
         file.get("services").map().values().forEach(this::service);
+        rewrite(
+                file,
+                "include",
+                list -> list.newList(list.list().stream().map(this::include).toList()));
         for (String kind : List.of("secrets", "configs")) {
             file.get(kind).map().values().forEach(definition -> rewrite(definition, "file", this::absolute));
         }
     }
 
+    private Value include(Value item) {
+        Value entry = item.text == null ? item : item.newMap().put("path", item);
+        List.of("path", "env_file")
+                .forEach(key -> rewrite(
+                        entry,
+                        key,
+                        paths -> paths.newList((paths.text == null ? paths.list() : List.of(paths))
+                                .stream().map(this::absolute).toList())));
+        rewrite(entry, "project_directory", this::absolute);
+        return entry;
+    }
+
     private void service(Value service) {
-        List.of("environment", "labels").forEach(key -> rewrite(service, key, pairs -> pairs(pairs, "=")));
+        List.of("environment", "labels", "sysctls").forEach(key -> rewrite(service, key, pairs -> pairs(pairs, "=")));
         rewrite(service, "extra_hosts", hosts -> pairs(hosts, "[=:]"));
         List.of("command", "entrypoint")
                 .forEach(key -> rewrite(service, key, words -> words.text == null ? words : ShellWords.split(words)));

@@ -130,7 +130,8 @@ public final class Preparation {
     private boolean provideByBuild(ServiceImage image) throws IOException {
         image.rename(cluster.withPrefix(image.name()));
         boolean exists = cluster.seek(image.name(), false).image() != null;
-        boolean refreshes = mode.includes(image.policy().equals("build") ? Mode.DEPLOY : Mode.REBUILD);
+        boolean refreshes =
+                !image.isKept() && mode.includes(image.policy().equals("build") ? Mode.DEPLOY : Mode.REBUILD);
         if (fetched.contains(image.name()) || (exists && !refreshes)) {
             return true;
         }
@@ -153,7 +154,8 @@ public final class Preparation {
             sought = cluster.seek(image.reference(), true);
         }
         boolean exists = chooseName(image, sought);
-        boolean refreshes = mode.includes(Mode.DEPLOY) && image.policy().equals("always") && !isLoaded(sought);
+        boolean refreshes =
+                !image.isKept() && mode.includes(Mode.DEPLOY) && image.policy().equals("always") && !isLoaded(sought);
         if (fetched.contains(image.name()) || (exists && !refreshes)) {
             return true;
         }

@@ -13,13 +13,14 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** A Compose project after interpolation, {@code extends}, overrides, profiles and {@code env_file}. */
+/** A Compose project after interpolation, {@code include}, {@code extends}, overrides, profiles and {@code env_file}. */
 final class Project {
     private static final int MAX_EXTENDS_DEPTH = 50;
+    private static final int MAX_INCLUDES = 100;
     private static final int MAX_COPIED_VALUES = 500_000;
     private static final String PROJECT_NAME = "COMPOSE_PROJECT_NAME";
 
-    final Findings findings = new Findings();
+    final Findings findings;
 
     /** The directory of the first file. */
     final Path directory;
@@ -28,7 +29,7 @@ final class Project {
     final Value root;
 
     private final ComposeOptions options;
-    private final Interpolation interpolation = new Interpolation(findings);
+    private final Interpolation interpolation;
     private final Map<String, String> variables = new HashMap<>();
 
     /** The files that {@code extends} names. */
@@ -38,15 +39,32 @@ final class Project {
 
     /** Throws {@link SpecException} for an invalid project. */
     Project(ComposeOptions options) {
+        this(options, new Findings(), null, new ArrayList<>());
+        selectServices();
+        services().values().forEach(this::readEnvironment);
+        services().keySet().forEach(service -> inheritMounts(service, new ArrayList<>()));
+    }
+
+    /**
+     * Reads and merges the files.
+     *
+     * @param base the project's directory, or null for that of its first file
+     * @param included the files that the whole project has included so far
+     */
+    private Project(ComposeOptions options, Findings findings, Path base, List<Path> included) {
         this.options = options;
-        directory = absolute(options.files().get(0)).getParent();
+        this.findings = findings;
+        interpolation = new Interpolation(findings);
+        directory = base != null ? base : absolute(options.files().get(0)).getParent();
         readVariables();
         List<Value> files = options.files().stream().map(this::parse).toList();
         name = name(files);
         variables.put(PROJECT_NAME, name);
         files.forEach(file -> prepare(file, directory));
+        options.files().forEach(file -> included.add(absolute(file)));
         Value all = null;
-        for (Value file : files) {
+        for (Value own : files) {
+            Value file = withIncludes(own, included);
             List.copyOf(file.get("services").map().keySet())
                     .forEach(service -> extend(file, service, new ArrayList<>()));
             all = Overrides.ofFile(all, file);
@@ -54,12 +72,90 @@ final class Project {
             all.get("services").map().values().forEach(LongForms::cleanTargets);
         }
         root = all;
-        selectServices();
-        services().values().forEach(this::readEnvironment);
+    }
+
+    /** Each included project has its own directory and {@code .env}. A file that was included already is skipped. */
+    private Value withIncludes(Value file, List<Path> included) {
+        Value all = null;
+        for (Value entry : file.get("include").list()) {
+            List<Path> paths = entry.get("path").children().map(this::existing).toList();
+            if (paths.isEmpty() || included.size() > MAX_INCLUDES) {
+                throw entry.error("expected the path of a Compose file, and at most " + MAX_INCLUDES + " files in all");
+            }
+            if (!included.contains(paths.get(0))) {
+                ComposeOptions own = new ComposeOptions(
+                        paths,
+                        options.directory(),
+                        variables,
+                        entry.get("env_file").children().map(this::existing).toList(),
+                        options.profiles(),
+                        name,
+                        options.container(),
+                        options.reader(),
+                        options.uploaded());
+                Project other = new Project(
+                        own,
+                        findings,
+                        entry.has("project_directory") ? Path.of(entry.get("project_directory").text) : null,
+                        included);
+                other.services().values().stream()
+                        .map(service -> service.get("build"))
+                        .filter(build -> build.entries != null && !build.has("context"))
+                        .forEach(build -> build.put("context", other.directory.toString()));
+                other.root.entries.remove("name");
+                all = Overrides.ofFile(all, other.root);
+            }
+            UnusedKeys.report(findings, "include", "include", entry);
+        }
+        file.entries.remove("include");
+        return Overrides.ofFile(all, file);
+    }
+
+    /** Gives a service the mounts of those in its {@code volumes_from}. */
+    private void inheritMounts(String key, List<String> chain) {
+        Value service = services().get(key);
+        List<Value> sources = service.get("volumes_from").list();
+        service.entries.remove("volumes_from");
+        chain.add(key);
+        for (Value source : sources) {
+            String[] parts = source.string().split(":", 2);
+            if (!services().containsKey(parts[0])
+                    || chain.contains(parts[0])
+                    || (parts.length > 1 && !parts[1].matches("ro|rw"))) {
+                throw source.error("expected another service of this project, as NAME or NAME:ro, without a cycle");
+            }
+            inheritMounts(parts[0], new ArrayList<>(chain));
+            findings.warn(
+                    source.at,
+                    "services." + key + ".volumes_from",
+                    "only the mounts in the file are shared, and not those that the image of " + parts[0]
+                            + " declares");
+            Value mounts = service.has("volumes") ? service.get("volumes") : service.newMap();
+            services()
+                    .get(parts[0])
+                    .get("volumes")
+                    .map()
+                    .forEach((target, mount) -> mounts.entries.putIfAbsent(
+                            target,
+                            mount.copy()
+                                    .put(StorageUses.OWNER, StorageUses.ownerOf(parts[0], mount))
+                                    .put("read_only", parts.length > 1 && parts[1].equals("ro") ? true : null)));
+            service.put("volumes", mounts);
+        }
     }
 
     Map<String, Value> services() {
         return root.get("services").map();
+    }
+
+    /** Returns the top-level definition of a volume, a secret or a config. */
+    Value definition(String kind, String key, Value use) {
+        Value all = root.get(kind);
+        if (!all.map().containsKey(key)) {
+            throw use.error(key + " is not defined: add it under the top-level '" + kind + "'"
+                    + EditDistance.hint(key, all.map().keySet()));
+        }
+        return all.get(key);
     }
 
     /** Returns a variable of the caller or of {@code .env}, or null. */

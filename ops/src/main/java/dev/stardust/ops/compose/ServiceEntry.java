@@ -3,22 +3,23 @@ package dev.stardust.ops.compose;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.build.ImageBuild;
+import dev.stardust.scheduler.deploy.ApplicationPlan;
 import dev.stardust.vm.spec.VmSpec;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Translates one service into an entry of a deployment file. */
 final class ServiceEntry {
-    /** PostgreSQL, Node.js and a JVM start in this. A guest uses host memory only for the pages that it touches. */
-    private static final int DEFAULT_MEMORY_MIB = 1024;
-
     /** A VM's kernel and agent need this besides the limit of the service. */
     private static final int KERNEL_MIB = 96;
 
+    private static final int MAX_SEPARATE_SECRETS = 64;
     private static final int LEAST_VM_MIB = 128;
     private static final int LEAST_CONTAINER_MIB = 8;
     private static final int DOCKER_CHECK_S = 30;
@@ -66,6 +67,8 @@ final class ServiceEntry {
                         this::size,
                         this::command,
                         this::settings,
+                        () -> new ServiceLogging(findings, service.get("logging"), path + ".logging").addTo(vm),
+                        () -> new ServiceKernel(translation, service, path).addTo(vm),
                         this::restart,
                         this::dependencies,
                         this::health,
@@ -176,7 +179,7 @@ final class ServiceEntry {
         Value cpus = either(limits.get("cpus"), service.get("cpus"));
         int limit = Quantities.mib(memory);
         int mib = limit == 0
-                ? DEFAULT_MEMORY_MIB
+                ? ApplicationPlan.COMPOSE_MEMORY_MIB
                 : translation.container
                         ? Math.max(limit, LEAST_CONTAINER_MIB)
                         : Math.max(limit + KERNEL_MIB, LEAST_VM_MIB);
@@ -195,16 +198,15 @@ final class ServiceEntry {
         if (entrypoint.isNull()) {
             vm.put("args", command.isNull() ? null : words(command, command.children()));
         } else {
-            Value all = words(
-                    entrypoint,
-                    Stream.concat(
-                            entrypoint.list().stream()
-                                    .dropWhile(word -> word.string().isEmpty()),
-                            command.list().stream()));
-            if (all.items.isEmpty()) {
+            Value program = words(entrypoint, entrypoint.list().stream().dropWhile(word -> word.string()
+                    .isEmpty()));
+            Value arguments = words(entrypoint, command.list().stream());
+            if (program.items.isEmpty() && arguments.items.isEmpty()) {
                 throw entrypoint.error("an empty 'entrypoint' needs a 'command'");
             }
-            vm.put("command", all);
+            // A one-off VM replaces only the arguments.
+            vm.put("command", program.items.isEmpty() ? arguments : program)
+                    .put("args", program.items.isEmpty() ? null : arguments);
         }
         Value environment = service.get("environment");
         Value variables = environment.newMap();
@@ -332,7 +334,35 @@ final class ServiceEntry {
     }
 
     /** Replaces each value and argument that came from a variable by a reference to a secret. */
+    /** Each secret costs a request and space in the VM's entry, so many variables share one. */
+    private void storeTogether(Value variables) {
+        Map<String, Value> external = new LinkedHashMap<>(variables.map());
+        external.values().removeIf(value -> !isExternal(value));
+        if (external.size() <= MAX_SEPARATE_SECRETS) {
+            return;
+        }
+        String all = external.entrySet().stream()
+                .map(each -> each.getKey() + "=" + each.getValue().string() + "\0")
+                .collect(Collectors.joining());
+        variables.entries.keySet().removeAll(external.keySet());
+        vm.put(
+                "envFrom",
+                variables
+                        .newMap()
+                        .put("secret", translation.stored(vm.get("name").text + ".env", variables.newScalar(all)))
+                        .put(
+                                "names",
+                                variables.newList(external.keySet().stream()
+                                        .map(variables::newScalar)
+                                        .toList())));
+    }
+
+    private static boolean isExternal(Value value) {
+        return value.template != null && value.text != null && !value.text.isEmpty();
+    }
+
     private void storeVariables() {
+        storeTogether(vm.get("env"));
         if (vm.get("env").entries != null) {
             vm.get("env").entries.replaceAll((key, value) -> storedIfExternal("env." + key, value));
         }
@@ -355,7 +385,7 @@ final class ServiceEntry {
     }
 
     private Value storedIfExternal(String key, Value value) {
-        return value.template == null || value.text.isEmpty()
+        return !isExternal(value)
                 ? value
                 : value.newMap().put("secret", translation.stored(vm.get("name").text + "." + key, value));
     }
@@ -367,15 +397,20 @@ final class ServiceEntry {
                 .findFirst()
                 .orElse(null);
         if (folder != null) {
+            Path directory = Path.of(folder.get("folder").string());
+            boolean converts = !translation.binds.volumes()
+                    && translation.boundVolumes.values().stream()
+                            .anyMatch(volume -> directory.startsWith(volume.directory())
+                                    || volume.directory().startsWith(directory));
             translation.limits.add(name + " cannot migrate or fail over: the directory "
-                    + translation.project.shown(Path.of(folder.get("folder").string()))
-                    + " pins it to this host. To let it move, mount a volume instead: '" + vm.get("name").text
-                    + "-data:" + folder.get("path").text
-                    + "', with '" + vm.get("name").text + "-data:' under the top-level 'volumes'"
+                    + translation.project.shown(directory) + " pins it to this host"
+                    + (converts
+                            ? ". To let it move, add '--binds volumes', which copies the directory into a replicated volume"
+                            : "")
                     + (folder.has("readOnly") ? "" : ". If it only reads the directory, add ':ro' to have it copied"));
             return;
         }
-        if (job) {
+        if (job || vm.has("schedule")) {
             return;
         }
         if (vm.get("runtime").string("").equals("container")) {
@@ -390,7 +425,8 @@ final class ServiceEntry {
                             vm.get("volumes")
                                     .children()
                                     .filter(mount ->
-                                            !mount.get("durability").string("").equals("replicated"))
+                                            !mount.get("durability").string("").equals("replicated")
+                                                    && !mount.get("shared").flag(false))
                                     .map(mount -> "its volume " + mount.get("name").text + " is"),
                             Stream.of("the volumes of its image are")
                                     .filter(text ->

@@ -9,6 +9,7 @@ public final class ServiceImage {
     private final ImageBuild build;
     private final String policy;
     private final Value name;
+    private boolean kept;
 
     ServiceImage(String service, String reference, ImageBuild build, String policy, Value name) {
         this.service = service;
@@ -40,6 +41,15 @@ public final class ServiceImage {
     /** Returns the image's name in the translated file. */
     public String name() {
         return name.text;
+    }
+
+    /** Uses the cluster's image if there is one, whatever the policy. */
+    public void keep() {
+        kept = true;
+    }
+
+    boolean isKept() {
+        return kept;
     }
 
     public void rename(String other) {

@@ -1,34 +1,33 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.copy.DirectoryValue;
-import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.VolumeMount;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Translates the volumes, bind mounts, secrets and configs of a project's services. */
 final class ServiceMounts {
     private static final int MAX_VOLUME = 63;
-    private static final int READABLE = 0444;
-    private static final int PERMISSIONS = 0777;
-
-    private record User(String service, boolean writes) {}
 
     private final Translation translation;
     private final Project project;
     private final Findings findings;
-    private final Map<String, User> users = new HashMap<>();
+    private final StorageUses uses;
+    private final ServiceFiles files;
+    private final ServiceBinds binds;
 
     ServiceMounts(Translation translation) {
         this.translation = translation;
         project = translation.project;
         findings = project.findings;
+        uses = new StorageUses(translation);
+        files = new ServiceFiles(translation);
+        binds = new ServiceBinds(translation, uses, files);
+        uses.unknownKept()
+                .forEach(path -> findings.warn(
+                        project.root.at,
+                        "--keep-bind",
+                        "has no effect: no service binds the directory " + project.shown(path)));
     }
 
     void addTo(Value vm, String name) {
@@ -44,7 +43,7 @@ final class ServiceMounts {
             service.get(kind)
                     .map()
                     .values()
-                    .forEach(use -> findings.attempt(path + "." + kind, () -> addFile(vm, path, kind, use)));
+                    .forEach(use -> findings.attempt(path + "." + kind, () -> files.addFile(vm, path, kind, use)));
         }
         service.get("tmpfs").list().forEach(point -> addTmpfs(vm, point));
         Value shared = service.get("shm_size");
@@ -71,7 +70,7 @@ final class ServiceMounts {
         boolean readOnly = mount.get("read_only").flag(false);
         switch (mount.get("type").string()) {
             case "volume" -> vm.get("volumes").items.add(volume(vm, service, mount, readOnly));
-            case "bind" -> addBind(vm, service, mount, readOnly);
+            case "bind" -> binds.add(vm, service, mount, readOnly);
             case "tmpfs" -> {
                 Value options = mount.get("tmpfs");
                 int mib = Quantities.mib(options.get("size"));
@@ -96,13 +95,14 @@ final class ServiceMounts {
             volume.put(
                     "name",
                     VolumeMount.nameFor(
-                                    translation.name + "-" + vm.get("name").text,
+                                    translation.name + "-"
+                                            + translation.entries.getOrDefault(
+                                                    StorageUses.ownerOf(service, mount), vm.get("name").text),
                                     target.startsWith("/") ? target : "/" + target)
                             .substring(translation.name.length() + 1));
         } else {
-            definition = definition("volumes", source, mount);
+            definition = project.definition("volumes", source, mount);
             name(volume, source, definition);
-            requireOneWriter(vm, service, source, mount, !readOnly);
         }
         boolean copies = !mount.get("volume").get("nocopy").flag(false);
         volume.put("path", target)
@@ -110,7 +110,8 @@ final class ServiceMounts {
                 .put("durability", readOnly || Definitions.isExternal(definition) ? null : "replicated")
                 .put("populate", (copies && !readOnly) ? true : null);
         Translation.extend(volume, definition);
-        if (readOnly) {
+        share(vm, service, mount, definition, volume);
+        if (readOnly && !volume.get("shared").flag(false)) {
             List.of("durability", "dedup").forEach(volume.entries::remove);
         }
         if (!definition.get("driver").string("local").equals("local")) {
@@ -143,143 +144,29 @@ final class ServiceMounts {
         }
     }
 
-    private void requireOneWriter(Value vm, String service, String volume, Value mount, boolean writes) {
-        User first = users.putIfAbsent(volume, new User(service, writes));
-        if (first != null && !first.service().equals(service) && (writes || first.writes())) {
-            throw mount.error(
-                    "this cannot work in Stardust: " + first.service() + " and " + service + " share the volume "
-                            + volume
-                            + ", but a volume with a writer belongs to one VM. Give each service its own volume, or bind one directory of this host in both");
+    private void share(Value vm, String service, Value mount, Value definition, Value volume) {
+        String source = mount.get("source").string(mount.get("target").text);
+        Optional<String> why = uses.whyShared(service, mount, Definitions.isExternal(definition));
+        if (why.isPresent() && translation.container) {
+            throw mount.error("containers cannot use the volume " + source + ", because " + why.get()
+                    + ". Deploy the project as VMs, without '--runtime container'");
         }
-        if (writes && vm.has("count")) {
-            if (Definitions.isExternal(definition("volumes", volume, mount))) {
-                throw mount.error("this cannot work in Stardust: replicas cannot write to one volume. Mount " + volume
-                        + " with ':ro', or remove 'replicas'");
-            }
+        if (why.isPresent()) {
+            volume.put("shared", true);
+        }
+        volume.put(
+                "subpath",
+                mount.get("volume")
+                        .get("subpath")
+                        .string("")
+                        .replaceAll("^(\\.?/)+|/+$|^\\.$", "")
+                        .transform(path -> path.isEmpty() ? null : path));
+        if (!volume.get("shared").flag(false) && vm.has("count") && mount.has("source") && !volume.has("readOnly")) {
             findings.warn(
                     mount.at,
                     "services." + service + ".volumes",
-                    "each replica gets its own volume " + volume
-                            + "-N, so the replicas share no files, and do not see those in " + volume);
+                    "each replica gets its own volume " + source
+                            + ", so the replicas share no files. To share one, add 'x-stardust: {shared: true}' to its definition");
         }
-    }
-
-    private Value definition(String kind, String key, Value use) {
-        Value all = project.root.get(kind);
-        if (!all.map().containsKey(key)) {
-            throw use.error(key + " is not defined: add it under the top-level '" + kind + "'"
-                    + EditDistance.hint(key, all.map().keySet()));
-        }
-        return all.get(key);
-    }
-
-    private void addBind(Value vm, String service, Value mount, boolean readOnly) {
-        Path source = Path.of(mount.get("source").text);
-        boolean creates = mount.get("bind").get("create_host_path").flag(false);
-        if (source.toString().matches(".*/(docker|podman|containerd)\\.sock")) {
-            throw mount.error(
-                    "this cannot work in Stardust: there is no Docker socket. Remove the mount, and configure the service with the names of the others, or use Stardust's API");
-        }
-        if (source.toString().matches("/(proc|sys|dev)(/.*)?")
-                || (Files.exists(source) && !Files.isRegularFile(source) && !Files.isDirectory(source))) {
-            throw mount.error(
-                    "this cannot work in Stardust: a service cannot use the host's sockets, devices or kernel files. Remove the mount, or run the program on the host");
-        }
-        if (!Files.exists(source) && (readOnly || !creates)) {
-            throw mount.error(project.shown(source) + " does not exist: create it, or correct the path");
-        }
-        try {
-            if (Files.isRegularFile(source) || (readOnly && DirectoryValue.fits(source))) {
-                vm.get("files").items.add(copy(vm, service, mount, source, readOnly));
-                return;
-            }
-        } catch (IOException e) {
-            throw mount.error("cannot read " + project.shown(source) + ": check the permissions of " + e.getMessage());
-        }
-        if (readOnly) {
-            findings.warn(
-                    mount.at,
-                    "services." + service + ".volumes",
-                    project.shown(source) + " is not copied into the cluster, because it exceeds "
-                            + DirectoryValue.LIMITS + ", or has special files");
-        }
-        translation.directories.add(source);
-        vm.get("volumes")
-                .items
-                .add(mount.newMap()
-                        .put("folder", source.toString())
-                        .put("path", mount.get("target").text)
-                        .put("readOnly", readOnly ? true : null));
-    }
-
-    private Value copy(Value vm, String service, Value mount, Path source, boolean readOnly) throws IOException {
-        String target = mount.get("target").text;
-        String key = vm.get("name").text + ".file" + target.replace('/', '.') + "-"
-                + Sha256.of(target).substring(0, 4);
-        Value file = mount.newMap().put("path", target);
-        if (Files.isDirectory(source)) {
-            return file.put("secret", translation.stored(key, mount, true, () -> DirectoryValue.pack(source)));
-        }
-        if (!readOnly) {
-            findings.warn(
-                    mount.at,
-                    "services." + service + ".volumes",
-                    project.shown(source)
-                            + " is copied, so what the service writes to it is lost at its next start. Add ':ro' if it only reads the file");
-        }
-        Map<String, Object> status = Files.readAttributes(source, "unix:mode,uid,gid");
-        return owned(
-                file.put("secret", storedFile(key, mount.get("source"))),
-                (Integer) status.get("mode"),
-                (Integer) status.get("uid"),
-                (Integer) status.get("gid"));
-    }
-
-    private Value storedFile(String key, Value path) {
-        Path file = project.existing(path);
-        if (file.toFile().length() > DirectoryValue.MAX_BYTES) {
-            throw path.error(project.shown(file) + " is too large to copy into the cluster: the limit is "
-                    + (DirectoryValue.MAX_BYTES >> 20) + " MiB. Bind its directory, or put it in the image");
-        }
-        return translation.stored(key, path, false, () -> Files.readAllBytes(file));
-    }
-
-    private static Value owned(Value file, int mode, int uid, int gid) {
-        return file.put("mode", mode == READABLE ? null : String.format("%04o", mode & PERMISSIONS))
-                .put("uid", uid == 0 ? null : uid)
-                .put("gid", gid == 0 ? null : gid);
-    }
-
-    private void addFile(Value vm, String path, String kind, Value use) {
-        String source = use.get("source").string();
-        Value definition = definition(kind, source, use);
-        String key = kind + "." + source;
-        String own = Definitions.ownName(source, definition);
-        Value secret;
-        if (Definitions.isExternal(definition)) {
-            secret = use.newScalar(own);
-        } else if (definition.has("file")) {
-            secret = storedFile(key, definition.get("file"));
-        } else if (definition.has("environment")) {
-            Value variable = definition.get("environment");
-            if (project.variable(variable.string()) == null) {
-                throw variable.error(
-                        "the variable " + variable.text + " is not set: set it in the environment or in .env");
-            }
-            secret = translation.stored(key, project.inherited(variable.text, variable));
-        } else if (definition.has("content")) {
-            secret = translation.stored(key, definition.get("content"));
-        } else {
-            throw definition.error(source + " needs 'file', 'environment', 'content' or 'external: true'");
-        }
-        vm.get("files")
-                .items
-                .add(owned(
-                        use.newMap().put("path", use.get("target").text).put("secret", secret),
-                        use.get("mode").mode(READABLE),
-                        use.get("uid").number(0),
-                        use.get("gid").number(0)));
-        UnusedKeys.report(findings, "use", path + "." + kind, use);
-        UnusedKeys.report(findings, "file", key, definition);
     }
 }

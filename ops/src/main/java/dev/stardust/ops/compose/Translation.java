@@ -17,13 +17,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
-import org.yaml.snakeyaml.DumperOptions;
-import org.yaml.snakeyaml.Yaml;
-import org.yaml.snakeyaml.nodes.Tag;
-import org.yaml.snakeyaml.representer.Representer;
+import java.util.stream.Collectors;
 
 /** A Compose project as a deployment file, with the images, values and directories that the file needs. */
 public final class Translation {
@@ -37,10 +35,19 @@ public final class Translation {
     final Project project;
     final boolean container;
     final String name;
+    final Binds binds;
     final List<ServiceImage> images = new ArrayList<>();
     final List<String> limits = new ArrayList<>();
     final Set<Path> directories = new TreeSet<>();
     final Set<String> externalVolumes = new TreeSet<>();
+    final Map<String, BoundVolume> boundVolumes = new TreeMap<>();
+
+    /**
+     * A bound directory that can become a volume.
+     *
+     * @param used whether the translation mounts the volume instead of the directory
+     */
+    public record BoundVolume(Path directory, boolean used) {}
 
     /** The entry of each service that has at least one replica. */
     final Map<String, String> entries = new LinkedHashMap<>();
@@ -52,6 +59,13 @@ public final class Translation {
     private Translation(ComposeOptions options) {
         project = new Project(options);
         container = options.container();
+        binds = new Binds(
+                options.binds().volumes(),
+                options.binds().kept().stream()
+                        .map(path -> project.directory.resolve(path).normalize())
+                        .map(path -> (path.startsWith(project.directory) ? project.directory.relativize(path) : path)
+                                .toString())
+                        .collect(Collectors.toSet()));
         name = Names.of(project.name, List.of(), Names.NOT_OF_NAMES, MAX_PROJECT);
         Value root = project.root;
         root.tree().forEach(value -> value.used = false);
@@ -73,6 +87,7 @@ public final class Translation {
                 .toList();
         document = root.newMap().put("name", name).put("prefix", true);
         extend(document, root);
+        binds.storeIn(document);
         document.put("vms", root.get("services").newList(vms));
         List.of("name", "networks", "volumes", "secrets", "configs").forEach(root::get);
         UnusedKeys.report(project.findings, "project", "", root);
@@ -159,25 +174,7 @@ public final class Translation {
 
     /** Returns the deployment file as it is now, with the images' names and the values' versions so far. */
     public String text() {
-        DumperOptions style = new DumperOptions();
-        style.setDefaultFlowStyle(DumperOptions.FlowStyle.BLOCK);
-        style.setSplitLines(false);
-        style.setIndicatorIndent(2);
-        style.setIndentWithIndicator(true);
-        style.setNonPrintableStyle(DumperOptions.NonPrintableStyle.ESCAPE);
-        return new Yaml(
-                        new Representer(style) {
-                            @Override
-                            protected org.yaml.snakeyaml.nodes.Node representScalar(
-                                    Tag tag, String text, DumperOptions.ScalarStyle chosen) {
-                                // The other styles change some line breaks.
-                                boolean simple = text.chars().allMatch(c -> c >= ' ' && c <= '~');
-                                return super.representScalar(
-                                        tag, text, simple ? chosen : DumperOptions.ScalarStyle.DOUBLE_QUOTED);
-                            }
-                        },
-                        style)
-                .dump(document.plain());
+        return document.yaml();
     }
 
     public Collection<StoredValue> values() {
@@ -191,6 +188,21 @@ public final class Translation {
     /** Returns the host directories that services mount. Some may have to be created. */
     public Set<Path> directories() {
         return directories;
+    }
+
+    /** Returns the bound directories that can become volumes, by the volume's name. */
+    public Map<String, BoundVolume> boundVolumes() {
+        return boundVolumes;
+    }
+
+    /** Returns the deployment's name. */
+    public String name() {
+        return name;
+    }
+
+    /** Returns the entry of a service, or the name itself if there is no such service. */
+    public String entryOf(String service) {
+        return entries.getOrDefault(service, service);
     }
 
     /** Returns the volumes that must exist. */

@@ -19,12 +19,12 @@ final class UnusedKeys {
             """
             services networks volumes secrets configs image build command entrypoint environment env_file depends_on healthcheck ports
             expose restart container_name deploy replicas user hostname working_dir labels profiles extends test interval timeout retries
-            start_period condition source target read_only context dockerfile args aliases external internal mem_limit cpus"""
+            start_period condition source target read_only context dockerfile args aliases external internal mem_limit cpus ulimits sysctls include"""
                     .split("\\s"));
 
     static {
         warn("project", "the key is obsolete", "version");
-        refuse("project", "pass each file with -f instead", "include");
+
         refuse("project", "run the model as a service of its own", "models");
         warn(
                 "service",
@@ -34,13 +34,13 @@ final class UnusedKeys {
         warn(
                 "service",
                 "set the values in the service's command if it needs them",
-                "sysctls ulimits oom_kill_disable oom_score_adj group_add");
+                "oom_kill_disable oom_score_adj group_add");
         warn(
                 "service",
                 "only 'cpus' and 'mem_limit' size a service",
                 "cpu_count cpu_percent cpu_shares cpu_quota cpu_period cpu_rt_period cpu_rt_runtime cpuset mem_reservation mem_swappiness memswap_limit"
                         + " pids_limit blkio_config storage_opt deploy.resources.reservations deploy.resources.limits.pids");
-        warn("service", "read the output with 'stardust logs'", "logging attach");
+        warn("service", "read the output with 'stardust logs'", "attach");
         warn(
                 "service",
                 "services use the cluster's name server, which asks the host's",
@@ -72,7 +72,7 @@ final class UnusedKeys {
                 "service",
                 "a service cannot share namespaces with the host or another service. Put the programs in one image",
                 "pid ipc uts");
-        refuse("service", "give the service volumes of its own, and exchange data over the network", "volumes_from");
+
         refuse("service", "there is no Docker daemon. Use Stardust's API instead", "use_api_socket provider models");
         refuse(
                 "service",
@@ -83,8 +83,8 @@ final class UnusedKeys {
         warn(
                 "mount",
                 "it applies only to Docker's mounts",
-                "consistency bind.selinux bind.propagation bind.recursive volume.labels");
-        refuse("mount", "mount a whole volume or a directory instead", "volume.subpath image");
+                "consistency bind.selinux bind.propagation bind.recursive bind.nocopy volume.selinux volume.propagation volume.labels");
+        refuse("mount", "mount a volume or a directory instead", "image");
         warn(
                 "attachment",
                 "a service has one interface, whose addresses the cluster assigns",

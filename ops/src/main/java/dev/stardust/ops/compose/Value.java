@@ -12,6 +12,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.yaml.snakeyaml.DumperOptions;
+import org.yaml.snakeyaml.Yaml;
+import org.yaml.snakeyaml.nodes.Tag;
+import org.yaml.snakeyaml.representer.Representer;
 
 /**
  * A mutable value of a Compose file or of its translation: null, a scalar, a list or a map. It remembers its position, whether
@@ -240,6 +244,28 @@ final class Value {
         return text == null
                 ? new Node.Scalar(at, Node.Kind.NULL, "null")
                 : new Node.Scalar(at, plain() instanceof Boolean ? Node.Kind.BOOLEAN : Node.Kind.TEXT, text);
+    }
+
+    String yaml() {
+        DumperOptions style = new DumperOptions();
+        style.setDefaultFlowStyle(DumperOptions.FlowStyle.BLOCK);
+        style.setSplitLines(false);
+        style.setIndicatorIndent(2);
+        style.setIndentWithIndicator(true);
+        style.setNonPrintableStyle(DumperOptions.NonPrintableStyle.ESCAPE);
+        return new Yaml(
+                        new Representer(style) {
+                            @Override
+                            protected org.yaml.snakeyaml.nodes.Node representScalar(
+                                    Tag tag, String text, DumperOptions.ScalarStyle chosen) {
+                                // The other styles change some line breaks.
+                                boolean simple = text.chars().allMatch(c -> c >= ' ' && c <= '~');
+                                return super.representScalar(
+                                        tag, text, simple ? chosen : DumperOptions.ScalarStyle.DOUBLE_QUOTED);
+                            }
+                        },
+                        style)
+                .dump(plain());
     }
 
     /** Returns maps, lists and scalars for a YAML writer. */

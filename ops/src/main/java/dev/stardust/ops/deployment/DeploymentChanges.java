@@ -22,6 +22,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.ScheduleEntry;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Rules;
@@ -95,7 +96,8 @@ public record DeploymentChanges(
             Revision last = all.lastEntry().getValue();
             return deployments.start(
                     Revision.of(last.file(), last.text(), last.counts(), "start", false, Set.of())
-                            .overriding(last.overrides()),
+                            .overriding(last.overrides())
+                            .withImages(last.images()),
                     job);
         });
     }
@@ -109,7 +111,8 @@ public record DeploymentChanges(
                             + ": its update is held after the canaries. Promote it or roll it back first, or stop single VMs with 'stardust stop'");
         }
         Map<String, String> failures = new ConcurrentSkipListMap<>();
-        return views.get(name)
+        return suspendJobs(name)
+                .thenCompose(suspended -> views.get(name))
                 .thenCompose(details -> inStopOrder(
                         details.vms(), vm -> vms.shutDown(vm.name(), caller).exceptionally(failure -> {
                             // The host of a VM that a deploy has not reached does not know it.
@@ -128,6 +131,23 @@ public record DeploymentChanges(
                     }
                     return new Plan(name, List.of(), null, null, details.vms());
                 });
+    }
+
+    private CompletionStage<Void> suspendJobs(String name) {
+        return catalog.get()
+                .change(
+                        "suspending the jobs of " + name,
+                        picture -> new Change<>(
+                                List.of(picture.unchanged(Kind.DEPLOYMENTS, name)),
+                                picture.index().vmsOf(name).stream()
+                                                .anyMatch(vm -> picture.vms()
+                                                                .get(vm)
+                                                                .ruled()
+                                                                .schedule()
+                                                        != null)
+                                        ? List.of(Kind.SCHEDULES.put(name, ScheduleEntry.SUSPENDED))
+                                        : List.of(),
+                                null));
     }
 
     private boolean isHeld(String name) {
@@ -184,7 +204,8 @@ public record DeploymentChanges(
             Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
         return deployments.deployAgain(
                 Revision.of(file.file(), file.text(), counts, note, true, Set.of())
-                        .overriding(file.overrides()),
+                        .overriding(file.overrides())
+                        .withImages(file.images()),
                 scaled,
                 job);
     }
@@ -233,6 +254,7 @@ public record DeploymentChanges(
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     then.add(Kind.ROLLOUTS.delete(name));
+                    then.add(Kind.SCHEDULES.delete(name));
                     then.addAll(DeploymentStatus.deleteSteps(picture, name));
                     Revision.all(picture, name)
                             .keySet()

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Job;
+import dev.stardust.ops.image.FileServerImage;
 import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -17,6 +18,7 @@ import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RevisionImages;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.LegacyReplicaGroups;
@@ -35,47 +37,81 @@ import java.util.stream.Stream;
 
 /** Validates, plans and deploys deployment files. */
 public record DeploymentService(
-        Supplier<Catalog> catalog, Supplier<EventLog> eventLog, SpecResolver resolver, VmStarter starter) {
+        Supplier<Catalog> catalog,
+        Supplier<EventLog> eventLog,
+        SpecResolver resolver,
+        VmStarter starter,
+        FileServerImage serverImage) {
     private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
     public CompletionStage<Valid> validate(String file, String text, DeployOverrides overrides, Caller caller) {
         DeploymentSpec spec = SpecParser.parse(file, text, Map.of(), overrides);
-        return resolver.resolved(spec, spec.name(), "", null, caller)
+        // The image of file servers may not exist yet, and a validation creates nothing.
+        DeploymentSpec own = new DeploymentSpec(
+                spec.name(),
+                spec.vms().stream().filter(vm -> !vm.extras().fileServer()).toList());
+        return resolver.resolved(own, spec.name(), "", null, caller)
                 .thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
     /** With {@code keeps}, the plan is stored for {@link #apply}. */
     public CompletionStage<Plan> plan(String file, String text, Revision revision, boolean keeps, Caller caller) {
-        DeploymentSpec spec = SpecParser.parse(file, text, Map.of(), revision.overridesOrNone());
+        return plan(
+                DeployRequest.of(SpecParser.parse(file, text, Map.of(), revision.overridesOrNone()), revision),
+                keeps,
+                caller);
+    }
 
-        return resolver.resolved(spec, spec.name(), "", null, caller)
-                .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, Set.of()))
-                .thenCompose(wanted -> {
-                    DeploymentPlan plan = DeploymentPlan.of(
-                            wanted.picture(),
-                            spec.name(),
-                            wanted.vms(),
-                            SpecResolver.options(spec, wanted, revision, null, Set.of()));
-                    Plan told = SpecResolver.describe(wanted, spec.name(), plan.changes());
-                    if (!keeps) {
-                        return CompletableFuture.completedStage(told);
-                    }
-                    wanted.picture().requireUpgraded();
-                    revision.text(); // Rejects a file that is too large to store.
-                    String lease = "plan-" + plan.id();
-                    return catalog.get()
-                            .change(
-                                    "storing a plan",
-                                    picture -> new dev.stardust.cluster.registry.Change<>(
-                                            List.of(),
-                                            List.of(
-                                                    new Op.LeaseRenew(lease, PLAN_LIFE_MS),
-                                                    new Op.Put(
-                                                            Kind.PLANS.key(plan.id()),
-                                                            Kind.PLANS.write(revision),
-                                                            lease)),
-                                            new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
-                });
+    /** Plans a deploy that changes only some entries of the file. */
+    public CompletionStage<Plan> planOnly(String text, Revision revision, Set<String> entries, Caller caller) {
+        return only(text, revision, entries, caller).thenCompose(request -> plan(request, false, caller));
+    }
+
+    private CompletionStage<DeployRequest> only(String text, Revision revision, Set<String> entries, Caller caller) {
+        DeploymentSpec spec = parse(text, revision);
+        caller.requireCovered("deployment name", spec.name());
+        return catalog.get().current().thenApply(picture -> DeployRequest.only(picture, spec, text, revision, entries));
+    }
+
+    /** A request with its images fixed, and its VMs. */
+    private record Prepared(Resolved wanted, DeployOptions options) {}
+
+    private CompletionStage<Prepared> prepare(DeployRequest request, Caller caller) {
+        DeploymentSpec spec = request.spec();
+        caller.requireCovered("deployment name", spec.name());
+        return serverImage.providedFor(spec).thenCompose(picture -> {
+            Revision revision = RevisionImages.completed(request.revision(), spec, picture, request.renewed());
+            return resolver.resolved(spec, spec.name(), "", null, revision, caller)
+                    .thenApply(request.adjust())
+                    .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, request.groups()))
+                    .thenApply(wanted -> new Prepared(
+                            wanted, SpecResolver.options(spec, wanted, revision, request.plan(), request.groups())));
+        });
+    }
+
+    private CompletionStage<Plan> plan(DeployRequest request, boolean keeps, Caller caller) {
+        DeploymentSpec spec = request.spec();
+        Revision revision = request.revision();
+        return prepare(request, caller).thenCompose(prepared -> {
+            Resolved wanted = prepared.wanted();
+            DeploymentPlan plan = DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), prepared.options());
+            Plan told = SpecResolver.describe(wanted, spec.name(), plan.changes());
+            if (!keeps) {
+                return CompletableFuture.completedStage(told);
+            }
+            wanted.picture().requireUpgraded();
+            revision.text(); // Rejects a file that is too large to store.
+            String lease = "plan-" + plan.id();
+            return catalog.get()
+                    .change(
+                            "storing a plan",
+                            picture -> new dev.stardust.cluster.registry.Change<>(
+                                    List.of(),
+                                    List.of(
+                                            new Op.LeaseRenew(lease, PLAN_LIFE_MS),
+                                            new Op.Put(Kind.PLANS.key(plan.id()), Kind.PLANS.write(revision), lease)),
+                                    new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
+        });
     }
 
     public CompletionStage<Plan> apply(String id, String by, Job job) {
@@ -167,14 +203,24 @@ public record DeploymentService(
             Consumer<Plan> progress,
             UnaryOperator<Resolved> adjust) {
         Set<String> groups = scaled.stream().map(spec.prefix()::concat).collect(Collectors.toSet());
+        return deploy(new DeployRequest(spec, revision, plan, groups, Set.of(), adjust), by, caller, progress);
+    }
+
+    /** Deploys some entries of a file. The deployment's other entries stay as they are. */
+    public CompletionStage<Plan> deployEntries(
+            String text, Revision revision, Set<String> entries, String by, Job job) {
+        return only(text, revision, entries, job.caller())
+                .thenCompose(request -> deploy(request, by, job.caller(), job::partial));
+    }
+
+    private CompletionStage<Plan> deploy(DeployRequest request, String by, Caller caller, Consumer<Plan> progress) {
+        DeploymentSpec spec = request.spec();
+        Revision revision = request.revision();
         caller.requireCovered("deployment name", spec.name());
         EventLog events = eventLog.get();
         events.add("deployment", spec.name(), revision.note() + " started", by);
-        return resolver.resolved(spec, spec.name(), "", null, caller)
-                .thenApply(adjust)
-                .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, groups))
-                .thenCompose(wanted -> starter.submit(
-                        spec.name(), wanted, SpecResolver.options(spec, wanted, revision, plan, groups), progress))
+        return prepare(request, caller)
+                .thenCompose(prepared -> starter.submit(spec.name(), prepared.wanted(), prepared.options(), progress))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",
                         spec.name(),

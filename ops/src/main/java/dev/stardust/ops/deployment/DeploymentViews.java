@@ -62,7 +62,14 @@ public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
                         .flatMap(vm -> picture.find(Kind.VMS, vm.name()).stream())
                         .filter(status::isUpToDate)
                         .count(),
-                status.rollout() == null ? null : status.rollout().state().label());
+                status.rollout() == null ? null : status.rollout().state().label(),
+                (int) wanted.stream().filter(DeploymentViews::isFailing).count());
+    }
+
+    private static boolean isFailing(Vm vm) {
+        return "unhealthy".equals(vm.health())
+                || Set.of("failed", "lost").contains(vm.state())
+                || (vm.state().equals("ended") && vm.exitCode() != null && vm.exitCode() != 0);
     }
 
     private static Integer size(Picture picture, String name) {

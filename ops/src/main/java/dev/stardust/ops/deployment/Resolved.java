@@ -33,6 +33,11 @@ record Resolved(
         return new Resolved(picture, vms, withoutShrinking().resizes, verdicts, DeployOptions.Purpose.ROLLBACK);
     }
 
+    /** Returns the same VMs for a deploy that changes only some entries. */
+    Resolved forSomeEntries() {
+        return new Resolved(picture, vms, resizes, verdicts, DeployOptions.Purpose.ONLY);
+    }
+
     boolean partial() {
         return purpose == DeployOptions.Purpose.PARTIAL;
     }

@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.RevisionImages;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
@@ -89,6 +90,17 @@ public record SpecResolver(
     /** @param host the host for all VMs, or empty; a VM with host directories then runs on this node's host */
     CompletionStage<Resolved> resolved(
             DeploymentSpec spec, String deployment, String host, SnapshotEntry moment, Caller caller) {
+        return resolved(spec, deployment, host, moment, null, caller);
+    }
+
+    /** @param revision the revision whose images the names stand for, or null for the cluster's current images */
+    CompletionStage<Resolved> resolved(
+            DeploymentSpec spec,
+            String deployment,
+            String host,
+            SnapshotEntry moment,
+            Revision revision,
+            Caller caller) {
         if (!deployment.isEmpty()) {
             caller.requireCovered("deployment name", deployment);
         }
@@ -103,11 +115,14 @@ public record SpecResolver(
                             }
                             String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
                             String here = picture.hostName(identity.hostId());
+                            RevisionImages images = RevisionImages.of(revision);
                             List<VmEntry> unsized = spec.vms().stream()
                                     .map(vm -> SecretReferences.resolved(CpuBaseline.over(vm, picture), picture))
                                     .map(vm -> VmEntry.of(
                                             vm,
-                                            moment == null ? ResolvedSpec.of(vm, picture, disks) : moment.begin(vm),
+                                            moment == null
+                                                    ? ResolvedSpec.of(vm, images.seenBy(vm, picture), disks)
+                                                    : moment.begin(vm),
                                             deployment,
                                             hostName.isEmpty()
                                                             && !vm.extras()
@@ -116,7 +131,8 @@ public record SpecResolver(
                                                     ? here
                                                     : hostName))
                                     .toList();
-                            List<VmEntry> entries = DockerVolumeSizes.applied(picture, spec.vms(), unsized);
+                            List<VmEntry> entries = DockerVolumeSizes.applied(
+                                    picture, spec.vms(), FirstReplicaVolumes.applied(picture, deployment, unsized));
                             entries.forEach(vm -> SpecRights.require(caller, vm.spec()));
                             for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
                                 CopyNetworks.requireListed(
@@ -135,6 +151,11 @@ public record SpecResolver(
                             }
                             if (entries.stream().anyMatch(vm -> vm.ruled().minCopies() != null)) {
                                 picture.requireLevel(HostEntry.MIRROR_LEVEL);
+                            }
+                            if (entries.stream()
+                                    .anyMatch(vm -> vm.ruled().schedule() != null
+                                            || vm.ruled().recreate() != null)) {
+                                picture.requireLevel(HostEntry.SERVICES_LEVEL);
                             }
                             List<DiskResize> resizes =
                                     deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);

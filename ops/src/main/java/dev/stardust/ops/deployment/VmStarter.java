@@ -2,8 +2,11 @@ package dev.stardust.ops.deployment;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.SpecParser;
@@ -15,6 +18,7 @@ import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Promote;
+import dev.stardust.scheduler.deploy.Replacement;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
@@ -33,6 +37,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -50,8 +55,15 @@ public record VmStarter(
         VmService vms) {
     private static final String RUN_MEMORY = "128MiB";
 
+    /** The executor of a replaced deploy notices that at its next poll or response. */
+    private static final RetryPolicy REPLACING = RetryPolicy.everyMs(300).withinSeconds(120);
+
+    public ServiceChecks checks() {
+        return new ServiceChecks(catalog, hostDesk);
+    }
+
     /**
-     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove} and {@code disconnected}.
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
      *
      * @param moment an unregistered snapshot to start from, or null
      */
@@ -67,6 +79,9 @@ public record VmStarter(
         vm.remove("remove");
         boolean disconnected = vm.path("disconnected").asBoolean();
         vm.remove("disconnected");
+        if (vm.has("service")) {
+            return runService(vm, host, passes, job);
+        }
         if (!vm.has("memory") && !vm.has("base")) {
             vm.put("memory", RUN_MEMORY);
         }
@@ -86,9 +101,33 @@ public record VmStarter(
         });
     }
 
+    private CompletionStage<Plan> runService(ObjectNode request, String host, boolean passes, Job job) {
+        return catalog.get()
+                .current()
+                .thenCompose(picture -> {
+                    OneOffVm vm = OneOffVm.of(picture, request, job.caller());
+                    return vms.list()
+                            .thenApply(all -> new DeploymentSpec(vm.deployment(), List.of(vm.spec(all))))
+                            .thenCompose(spec -> resolver.resolved(spec, "", host, null, vm.revision(), job.caller()));
+                })
+                .thenCompose(wanted -> submit(
+                        "",
+                        new Resolved(
+                                wanted.picture(),
+                                wanted.vms().stream()
+                                        .map(entry -> passes ? entry.thatPasses() : entry)
+                                        .toList()),
+                        DeployOptions.CAREFUL,
+                        job::partial));
+    }
+
     private CompletionStage<Plan> run(ObjectNode vm, String host, boolean passes, SnapshotEntry moment, Job job) {
         DeploymentSpec spec = SpecParser.parseOne(
                 vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
+        if (spec.vms().get(0).rules().schedule() != null) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "only a job of a deployment can have a schedule: use a deployment file");
+        }
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(
                     ErrorCode.USAGE,
@@ -135,12 +174,33 @@ public record VmStarter(
         }
         List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
         return RestoredVms.removeReplaced(hostDesk.get(), leader.get(), snapshots.get(), wanted.picture(), standalone)
-                .thenCompose(removed -> leader.get().deploy(deployment, wanted.vms(), options))
+                .thenCompose(removed -> decide(deployment, wanted, options, REPLACING.start()))
                 .thenCompose(decision -> follow(
                         SpecResolver.describe(
                                 wanted, deployment, decision.decided().changes()),
                         decision,
                         listener));
+    }
+
+    /** A changed file takes the place of a deploy in progress, once the leader has found it valid. */
+    private CompletionStage<Leader.Decision> decide(
+            String deployment, Resolved wanted, DeployOptions options, Retry retry) {
+        return leader.get().deploy(deployment, wanted.vms(), options).exceptionallyCompose(failure -> {
+            boolean replaces = Causes.of(failure) instanceof ClusterException e
+                    && e.code() == ErrorCode.CONFLICT
+                    && e.getMessage().contains(Replacement.BUSY)
+                    && options.replacesStuck()
+                    && Replacement.isDue(catalog.get().now(), deployment, options.revision());
+            return !replaces
+                    ? CompletableFuture.failedStage(failure)
+                    : catalog.get()
+                            .change(
+                                    "halting the deploy of " + deployment,
+                                    picture -> Replacement.halting(picture, deployment, options.revision()))
+                            .thenCompose(halted -> retry.later(
+                                    () -> decide(deployment, wanted, options, retry),
+                                    () -> CompletableFuture.failedStage(failure)));
+        });
     }
 
     /** Promotes a held update, or rolls it back. */
@@ -153,6 +213,7 @@ public record VmStarter(
     private CompletionStage<Plan> follow(Plan accepted, Leader.Decision decision, Consumer<Plan> listener) {
         String deployment = accepted.deployment();
         listener.accept(accepted);
+        long startNs = System.nanoTime();
         AtomicReference<List<String>> news = new AtomicReference<>();
         return leader.get()
                 .follow(
@@ -173,7 +234,10 @@ public record VmStarter(
                         },
                         () -> isStored(deployment, decision.decided().id()))
                 .thenCompose(done -> vms.list())
-                .thenApply(all -> withVms(accepted, all, withHold(deployment, news.get())));
+                .thenApply(all -> withVms(accepted, all, withHold(deployment, news.get())))
+                .thenCompose(plan -> deployment.isEmpty()
+                        ? CompletableFuture.completedStage(plan)
+                        : checks().requireUp(plan, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs)));
     }
 
     private List<String> withHold(String deployment, List<String> news) {

@@ -15,13 +15,16 @@ import java.util.function.Supplier;
 
 /** Reads a guest's log, and exchanges bytes with its console. */
 public record GuestConsole(Supplier<Catalog> catalog, Supplier<VmClient> vmClient) {
-    public CompletionStage<Log> log(String vm, long offset) {
+    public CompletionStage<Log> log(String vm, long offset, boolean timed) {
+        if (timed) {
+            catalog.get().now().requireLevel(HostEntry.SERVICES_LEVEL);
+        }
         return vmClient.get()
                 .<LogPart>ask(
                         vm,
                         GuestSessions.TIMEOUT,
                         "reading the log of " + vm,
-                        replyTo -> new GuestRequest.ReadLog(vm, offset, replyTo))
+                        replyTo -> new GuestRequest.ReadLog(vm, offset, null, replyTo, timed ? true : null))
                 .thenApply(part -> {
                     GuestSessions.requireNone(part.error(), ErrorCode.INTERNAL);
                     return new Log(part.data(), part.next(), part.more());

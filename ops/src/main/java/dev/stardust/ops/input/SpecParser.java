@@ -23,7 +23,13 @@ public final class SpecParser {
         ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
         file.putArray("vms").add(vm);
         try {
-            return DeploymentSpec.parse("run.json", file.toString(), Map.of(), overrides);
+            DeploymentSpec spec = DeploymentSpec.parse("run.json", file.toString(), Map.of(), overrides);
+            if (spec.vms().stream().anyMatch(each -> each.extras().usesNfs())) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "only the VMs of a deployment can mount a shared volume: use a deployment file, or 'stardust deployment run'");
+            }
+            return spec;
         } catch (SpecException e) {
             throw new ClusterException(
                     ErrorCode.USAGE,

@@ -44,6 +44,7 @@ import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.mirror.host.PeerPort;
@@ -128,6 +129,9 @@ final class VmRuntime {
         guests = components.add(new GuestWork(data, boots));
         guests.relayDiskRequests(workers);
         guests.useSecrets(member.secrets());
+        guests.agents().useAddresses(vm -> NetworkMember.find(catalog.now(), vm)
+                .map(NetworkMember::addressText)
+                .orElse(null));
         running = new HashSet<>(workers.vms());
         running.addAll(WorkerMove.interrupted(data));
         HostNetwork network = components.add(NodeNetwork.open(

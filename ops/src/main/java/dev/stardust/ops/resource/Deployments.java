@@ -17,6 +17,7 @@ public final class Deployments {
             .forOperators();
     public static final Operation<String, Plan> PLAN = postFile(
                     "/deployments/plan", Plan.class, "Report what deploying a file would do to each VM.")
+            .withParameter("only", String[].class)
             .withoutAudit()
             .forOperators();
     public static final Operation<String, Plan> DEPLOY = postFile(
@@ -24,7 +25,9 @@ public final class Deployments {
                     Plan.class,
                     "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM,"
                             + " reset that VM's disks to its images. With ?name=NAME, deploy it under that name. With ?port=FILE_PORT=PORT, publish another host port. With ?dry-run=true, return the plan and change"
-                            + " nothing.")
+                            + " nothing. With ?fresh-disk=*, reset the disks of all its VMs. With ?only=ENTRY, change only that entry. With ?healthy=true, wait until the VMs have stayed healthy.")
+            .withParameter("only", String[].class)
+            .withFlag("healthy")
             .asJob()
             .forOperators();
 
@@ -39,7 +42,8 @@ public final class Deployments {
                     "/plans/{plan}",
                     Void.class,
                     Plan.class,
-                    "Apply a stored plan. Nothing is changed if the plan is out of date.")
+                    "Apply a stored plan. Nothing is changed if the plan is out of date. With ?healthy=true, wait until the VMs have stayed healthy.")
+            .withFlag("healthy")
             .asJob()
             .forOperators();
     public static final Operation<Void, Summary[]> LIST = Operation.get(
@@ -147,6 +151,7 @@ public final class Deployments {
      * @param wanted the desired number of VMs after scaling; {@code vms} counts all existing VMs
      * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
      * @param status {@code updating}, {@code rolling back}, {@code halted} or {@code held}; missing if no deploy is unfinished
+     * @param failing the wanted VMs that are unhealthy, have crashed or are lost; missing from an older version
      */
     public record Summary(
             String name,
@@ -156,7 +161,21 @@ public final class Deployments {
             int revision,
             Integer wanted,
             Integer upToDate,
-            @OneOf({"updating", "rolling back", "halted", "held"}) String status) {
+            @OneOf({"updating", "rolling back", "halted", "held"}) String status,
+            Integer failing) {
+        /** A summary that does not count the failing VMs. */
+        public Summary(
+                String name,
+                int vms,
+                int running,
+                long memoryMib,
+                int revision,
+                Integer wanted,
+                Integer upToDate,
+                String status) {
+            this(name, vms, running, memoryMib, revision, wanted, upToDate, status, null);
+        }
+
         /** A summary that does not compare revisions. */
         public Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
             this(name, vms, running, memoryMib, revision, wanted, null, null);

@@ -10,8 +10,11 @@ import java.util.Map;
  */
 public final class Guests {
     public static final Operation<Void, Log> LOG = Operation.get(
-                    "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.")
+                    "/vms/{vm}/logs",
+                    Log.class,
+                    "Return the guest's serial port output, starting at byte ?offset=N. With ?timestamps=true, each line starts with its time.")
             .withParameter("offset", long.class)
+            .withFlag("timestamps")
             .forViewers();
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
                     "/vms/{vm}/logs/offset",

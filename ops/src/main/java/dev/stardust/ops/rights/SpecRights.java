@@ -118,8 +118,13 @@ public final class SpecRights {
     }
 
     private static Stream<String> foreignData(Caller caller, ResolvedSpec vm) {
+        Stream<String> shared =
+                vm.extras().shares().stream().flatMap(share -> Stream.of(share.volume(), share.server()));
         return Stream.concat(
-                outside(caller, "volume", vm.extras().volumes().stream().map(VolumeMount::name)),
+                outside(
+                        caller,
+                        "volume",
+                        Stream.concat(vm.extras().volumes().stream().map(VolumeMount::name), shared)),
                 outside(caller, "secret", SecretReferences.usesOf(vm).stream().map(SecretUse::secret)));
     }
 

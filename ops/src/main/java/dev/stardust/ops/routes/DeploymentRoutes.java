@@ -14,6 +14,7 @@ import dev.stardust.vm.spec.DeployOverrides;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests for deployments and deployment files, and the request that runs a single VM. */
 record DeploymentRoutes(
@@ -24,17 +25,18 @@ record DeploymentRoutes(
                         call -> deployments.validate(name(call), call.body(), overrides(call), call.caller()))
                 .on(
                         Deployments.PLAN,
-                        call -> deployments.plan(name(call), call.body(), revision(call), false, call.caller()))
+                        call -> !call.all("only").isEmpty()
+                                ? deployments.planOnly(
+                                        call.body(), revision(call), Set.copyOf(call.all("only")), call.caller())
+                                : deployments.plan(name(call), call.body(), revision(call), false, call.caller()))
                 .on(
                         Deployments.KEEP_PLAN,
                         call -> deployments.plan(name(call), call.body(), revision(call), true, call.caller()))
                 .on(
                         Deployments.APPLY,
-                        call -> deployments.apply(call.word("plan"), RequestAudit.caller(call), call.job()))
-                .on(
-                        Deployments.DEPLOY,
-                        call -> deployments.deploy(
-                                call.body(), revision(call), null, Set.of(), RequestAudit.caller(call), call.job()))
+                        call -> waiting(
+                                call, deployments.apply(call.word("plan"), RequestAudit.caller(call), call.job())))
+                .on(Deployments.DEPLOY, this::deploy)
                 .on(Vms.RUN, call -> starter.run(call.body(), null, call.job()));
         routes.on(Deployments.LIST, call -> views.list())
                 .on(Deployments.GET, call -> views.get(call.word("deployment")))
@@ -51,6 +53,20 @@ record DeploymentRoutes(
                 .on(Deployments.START, call -> changes.start(call.word("deployment"), call.job()))
                 .on(Deployments.QUOTA, call -> changes.setQuota(call.word("deployment"), call.body()))
                 .on(Deployments.REMOVE, call -> changes.remove(call.word("deployment"), call.is("force")));
+    }
+
+    private CompletionStage<Deployments.Plan> deploy(Call<String> call) {
+        Set<String> only = Set.copyOf(call.all("only"));
+        String by = RequestAudit.caller(call);
+        return waiting(
+                call,
+                only.isEmpty()
+                        ? deployments.deploy(call.body(), revision(call), null, Set.of(), by, call.job())
+                        : deployments.deployEntries(call.body(), revision(call), only, by, call.job()));
+    }
+
+    private CompletionStage<Deployments.Plan> waiting(Call<?> call, CompletionStage<Deployments.Plan> deployed) {
+        return call.is("healthy") ? deployed.thenCompose(starter.checks()::awaitHealthy) : deployed;
     }
 
     private static Revision revision(Call<String> file) {

@@ -53,6 +53,7 @@ import dev.stardust.ops.host.JobProgress;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.host.VmClient;
 import dev.stardust.ops.image.BaseService;
+import dev.stardust.ops.image.FileServerImage;
 import dev.stardust.ops.image.ImageCommitter;
 import dev.stardust.ops.image.ImageExporter;
 import dev.stardust.ops.image.ImageImports;
@@ -212,7 +213,8 @@ public final class ServiceWiring {
 
         SpecResolver resolver = new SpecResolver(identity, catalog, hostDesk, io, disks);
         VmStarter starter = new VmStarter(catalog, hostDesk, leader, snapshots, io, resolver, vms);
-        DeploymentService deployments = new DeploymentService(catalog, eventLog, resolver, starter);
+        DeploymentService deployments =
+                new DeploymentService(catalog, eventLog, resolver, starter, new FileServerImage(imports));
         DeploymentViews views = new DeploymentViews(catalog, vms);
         BundleReader bundles = new BundleReader(settings, catalog, jobs, web);
         new DeploymentRoutes(deployments, views, new DeploymentChanges(catalog, vms, deployments, views), starter)

@@ -10,6 +10,7 @@ import dev.stardust.ops.resource.Vms.Made;
 import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.vm.actor.NetworkRequest;
 import dev.stardust.vm.actor.ReasonCode;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostState;
@@ -182,7 +183,9 @@ public final class VmViews {
                         volume.dedup()));
         Stream<Vms.Mount> folders = extras.folders().stream()
                 .map(folder -> new Vms.Mount(null, folder.folder(), folder.path(), folder.readOnly()));
-        return Stream.concat(volumes, folders).toList();
+        Stream<Vms.Mount> shares = extras.shares().stream()
+                .map(share -> new Vms.Mount(share.volume(), null, share.path(), share.readOnly(), null, true, null));
+        return Stream.of(volumes, folders, shares).flatMap(mounts -> mounts).toList();
     }
 
     /**
@@ -207,7 +210,7 @@ public final class VmViews {
                 known ? view.guest().health() : null,
                 known ? view.exitCode() : null,
                 known ? view.state() : picture.stateOf(host) == HostState.DEAD ? "lost" : "unknown",
-                known ? view.reason() : whyUnreported(liveness, picture, host, told != null),
+                known ? reason(view) : whyUnreported(liveness, picture, host, told != null),
                 picture.hostName(host),
                 host,
                 placement == null ? 0 : placement.epoch(),
@@ -220,6 +223,13 @@ public final class VmViews {
                 NetworkMember.find(picture, name)
                         .map(NetworkMember::addressText)
                         .orElse(null));
+    }
+
+    private static String reason(VmView view) {
+        return view.guest().problem() == null || !view.in(VmState.RUNNING)
+                ? view.reason()
+                : (view.reason().isEmpty() ? "" : view.reason() + "; ")
+                        + view.guest().whyUnhealthy();
     }
 
     /** Explains why a host did not report a VM. */

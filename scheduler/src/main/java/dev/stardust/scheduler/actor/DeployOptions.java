@@ -40,8 +40,13 @@ public record DeployOptions(
         /** The request lists only some VMs of the current revision, whose images stay as they are. */
         PARTIAL,
         /** Existing jobs do not run, because an earlier migration may fail on the data of a later one. */
-        ROLLBACK
+        ROLLBACK,
+        /** Only the entries in {@code scaled} change. The other VMs are neither changed nor started. */
+        ONLY
     }
+
+    /** In {@code freshDisks}, stands for every VM that the deploy reaches, apart from file servers. Internal: not part of the supported API. */
+    public static final String ALL_VMS = "*";
 
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
@@ -109,6 +114,20 @@ public record DeployOptions(
 
     boolean partial() {
         return purpose == Purpose.PARTIAL;
+    }
+
+    /** Whether the request deploys a file or rolls back, and so may replace an unfinished deploy. Internal: not part of the supported API. */
+    public boolean replacesStuck() {
+        return revision != null && plan == null && !partial() && !scales();
+    }
+
+    boolean scales() {
+        return !scaled.isEmpty() && purpose != Purpose.ONLY;
+    }
+
+    boolean resetsDisks(VmEntry vm) {
+        return freshDisks.contains(vm.spec().name())
+                || (freshDisks.contains(ALL_VMS) && !vm.spec().extras().fileServer());
     }
 
     boolean reaches(VmEntry vm) {

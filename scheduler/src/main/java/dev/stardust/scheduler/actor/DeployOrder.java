@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -22,6 +23,8 @@ final class DeployOrder {
     private final List<List<Step>> stages;
     private final List<List<Step>> stops;
     private final List<Step> releasing;
+    private final List<Step> unmounting;
+    private final List<Step> takingOver;
     private final Map<String, Long> surges;
     private final boolean holds;
 
@@ -48,10 +51,24 @@ final class DeployOrder {
         Map<String, Boolean> onlyRead = kept.stream()
                 .flatMap(DeployOrder::volumes)
                 .collect(Collectors.toMap(VolumeMount::name, VolumeMount::readOnly, Boolean::logicalAnd));
-        releasing = stopped.stream()
-                .filter(step -> volumes(step)
+        releasing = steps.stream()
+                .filter(step -> released(step)
                         .anyMatch(volume -> onlyRead.containsKey(volume.name())
                                 && !(volume.readOnly() && onlyRead.get(volume.name()))))
+                .toList();
+        Set<String> releasers = releasing.stream().map(Step::vm).collect(Collectors.toSet());
+        unmounting = steps.stream()
+                .filter(step -> step.before() != null
+                        && step.change().kind() != VmChange.Kind.GONE
+                        && step.before().spec().extras().shares().stream()
+                                .anyMatch(share -> releasers.contains(share.server())))
+                .toList();
+        Set<String> taken = releasing.stream()
+                .flatMap(DeployOrder::released)
+                .map(VolumeMount::name)
+                .collect(Collectors.toSet());
+        takingOver = kept.stream()
+                .filter(step -> volumes(step).anyMatch(volume -> taken.contains(volume.name())))
                 .toList();
         surges = kept.stream()
                 .filter(step -> step.has(Startup.Role.SURGE))
@@ -64,6 +81,30 @@ final class DeployOrder {
 
     private static Stream<VolumeMount> volumes(Step step) {
         return step.entry().spec().extras().volumes().stream();
+    }
+
+    /** Returns the volumes that a VM gives up by stopping or restarting. */
+    private static Stream<VolumeMount> released(Step step) {
+        if (step.change().restarts()) {
+            return step.before().spec().extras().volumes().stream().filter(had -> volumes(step)
+                    .noneMatch(volume -> volume.name().equals(had.name())));
+        }
+        return step.change().kind() == VmChange.Kind.STOP ? volumes(step) : Stream.empty();
+    }
+
+    /** Returns the VMs that mount a shared volume from one of {@link #releasing}. */
+    List<Step> unmounting() {
+        return unmounting;
+    }
+
+    /** Returns the VMs that get a volume from one of {@link #releasing}. */
+    List<Step> takingOver() {
+        return takingOver;
+    }
+
+    /** Whether the VM is a job that runs only at its scheduled times. */
+    boolean waitsForSchedule(Step step) {
+        return rules(step).schedule() != null && awaited(step).isEmpty();
     }
 
     private boolean isHeld(Step step, Map<String, Integer> canaries) {

@@ -7,6 +7,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.deploy.ApplicationPlan;
+import dev.stardust.scheduler.deploy.Successors;
 import dev.stardust.scheduler.deploy.VolumePlan;
 import dev.stardust.scheduler.placement.CpuNeed;
 import dev.stardust.scheduler.placement.Decision;
@@ -30,6 +31,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SaveRestrictions;
+import dev.stardust.vm.catalog.ScheduleEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
@@ -156,7 +158,7 @@ public final class DeploymentPlan {
         if (!options.back()) {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
         }
-        if (!options.scaled().isEmpty()) {
+        if (options.scales()) {
             ApplicationPlan.requireNotHalted(picture, deployment);
         }
         if (options.partial()) {
@@ -270,6 +272,7 @@ public final class DeploymentPlan {
 
     private void requireKnown(Set<String> freshDisks) {
         Set<String> unknown = new TreeSet<>(freshDisks);
+        unknown.remove(DeployOptions.ALL_VMS);
         volumes.vms().forEach(vm -> unknown.remove(vm.spec().name()));
         if (!unknown.isEmpty()) {
             throw new ClusterException(
@@ -327,7 +330,8 @@ public final class DeploymentPlan {
             }
         }
         if (refusals.length() > 0) {
-            throw new ClusterException(ErrorCode.REFUSED, refusals.toString());
+            throw new ClusterException(
+                    ErrorCode.REFUSED, refusals + ApplicationPlan.memoryHint(volumes.vms(), refusals.toString()));
         }
         return hosts;
     }
@@ -369,8 +373,11 @@ public final class DeploymentPlan {
 
     private void addGone() {
         Set<String> there = steps.stream().map(Step::vm).collect(Collectors.toSet());
-        Set<String> pruned = ApplicationPlan.prunedGroups(
-                options.partial() || !options.scaled().isEmpty() ? List.of() : volumes.vms());
+        List<VmEntry> deployed = options.partial() || options.scales()
+                ? List.of()
+                : volumes.vms().stream().filter(options::reaches).toList();
+        Set<String> pruned = ApplicationPlan.prunedGroups(deployed);
+        Successors successors = new Successors(deployed);
         for (String name :
                 deployment.isEmpty() ? Set.<String>of() : picture.index().vmsOf(deployment)) {
             Placement place = picture.placements().get(name);
@@ -379,7 +386,8 @@ public final class DeploymentPlan {
                 // A halted update leaves its extra replicas behind.
                 boolean stops = (options.prune() && options.reaches(entry))
                         || entry.ruled().has(Startup.Role.SURGE)
-                        || entry.belongsTo(pruned);
+                        || entry.belongsTo(pruned)
+                        || successors.replace(entry);
                 steps.add(new Step(
                         VmChange.of(name, place.host(), stops ? VmChange.Kind.STOP : VmChange.Kind.GONE),
                         entry,
@@ -399,7 +407,7 @@ public final class DeploymentPlan {
     }
 
     /**
-     * Whether the plan adds a revision: the file has changed, the last update halted, or a rolling update resets disks.
+     * Whether the plan adds a revision: the file or an image has changed, the last update halted, or a rolling update resets disks.
      */
     private boolean addsRevision() {
         Revision file = options.revision();
@@ -412,7 +420,7 @@ public final class DeploymentPlan {
                 || picture.find(Kind.ROLLOUTS, deployment)
                         .filter(rollout -> !rollout.active())
                         .isPresent()
-                || (options.update() != null
+                || ((options.update() != null || (last.images() == null && file.images() != null))
                         && steps.stream().anyMatch(step -> step.change().freshDisk()));
     }
 
@@ -541,9 +549,24 @@ public final class DeploymentPlan {
                             .map(Update::maxUnavailable)
                             .orElse(null);
             ops.add(new DeploymentEntry(volumes.vms().size(), limit).put(deployment));
+            if (options.revision() != null
+                    && picture.find(Kind.SCHEDULES, deployment)
+                            .filter(ScheduleEntry::suspended)
+                            .isPresent()) {
+                ops.add(Kind.SCHEDULES.delete(deployment));
+            }
         }
         if (revision != previous) {
             ops.addAll(Rollout.addRevision(picture, deployment, revision, options.revision()));
+        } else if (options.revision() != null
+                && options.revision().images() != null
+                && options.purpose() == null
+                && options.scaled().isEmpty()) {
+            String name = Revision.name(deployment, revision); // An older version may have stored it.
+            picture.find(Kind.REVISIONS, name)
+                    .filter(last -> last.images() == null)
+                    .ifPresent(last -> ops.add(Kind.REVISIONS.put(
+                            name, last.withImages(options.revision().images()))));
         }
         return ops;
     }

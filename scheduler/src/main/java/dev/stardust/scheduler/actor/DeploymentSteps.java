@@ -56,7 +56,9 @@ final class DeploymentSteps {
     record HostRequest(Verb verb, DeploymentPlan.Step step) {}
 
     private enum Phase {
-        /** VMs that are no longer in the file are stopped first if others need their volumes. */
+        /** The clients of a file server that is about to release its volume are stopped. */
+        UNMOUNTING,
+        /** VMs are stopped first if others take over their volumes. */
         RELEASING,
         STARTING,
         REMOVING,
@@ -64,6 +66,8 @@ final class DeploymentSteps {
         /** VMs that are no longer in the file are stopped once the others are healthy. */
         STOPPING,
         RETIRING,
+        /** New VMs that took over a volume are removed before its former user returns. */
+        RETURNING,
         GOING_BACK,
         /** The new VMs are being removed from the cluster state. */
         UNDOING,
@@ -80,6 +84,8 @@ final class DeploymentSteps {
     private final Set<DeploymentPlan.Step> started = new HashSet<>();
     private final Update update;
     private final boolean ordered;
+    private final boolean first;
+    private final Set<DeploymentPlan.Step> kept = new LinkedHashSet<>();
     private final Predicate<DeploymentPlan.Step> skipped;
     private final DeployOrder order;
     private final int total;
@@ -106,15 +112,21 @@ final class DeploymentSteps {
 
     /** @param update the rolling update settings; null to change all VMs at once */
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
-        this(steps, update, false, step -> false);
+        this(steps, update, false, false, step -> false);
     }
 
     /**
      * @param ordered whether the VMs follow their dependencies
+     * @param first whether the deployment has no earlier revision to return to
      * @param skipped accepts the jobs that do not run, and the VMs that need no further progress lines
      */
     DeploymentSteps(
-            List<DeploymentPlan.Step> steps, Update update, boolean ordered, Predicate<DeploymentPlan.Step> skipped) {
+            List<DeploymentPlan.Step> steps,
+            Update update,
+            boolean ordered,
+            boolean first,
+            Predicate<DeploymentPlan.Step> skipped) {
+        this.first = first;
         this.skipped = skipped;
         this.steps = List.copyOf(steps);
         this.update = update;
@@ -129,6 +141,7 @@ final class DeploymentSteps {
     private boolean isReported(DeploymentPlan.Step step) {
         VmChange.Kind kind = step.change().kind();
         return !skipped.test(step)
+                && !order.waitsForSchedule(step)
                 && (kind == VmChange.Kind.NEW
                         || kind == VmChange.Kind.RESTART
                         || (kind == VmChange.Kind.SAME && isJob(step)));
@@ -146,9 +159,14 @@ final class DeploymentSteps {
         return order;
     }
 
+    /** Keeps a new VM whose command could not start, so that the user can read its log. Call it before {@link #answered}. */
+    void keep(DeploymentPlan.Step step) {
+        kept.add(step);
+    }
+
     /** Returns the first requests. */
     List<HostRequest> begin() {
-        return enter(Phase.RELEASING);
+        return enter(Phase.UNMOUNTING);
     }
 
     /**
@@ -185,11 +203,13 @@ final class DeploymentSteps {
         if (phase == Phase.GOING_BACK && !reply.ok()) {
             notRolledBack.add(order.step().vm());
         }
-        if (phase != Phase.REMOVING && !reply.ok()) {
+        boolean removing = phase == Phase.REMOVING || phase == Phase.RETURNING;
+        if (!removing && !reply.ok()) {
             failures.add(new Failure(reply.code(), reply.vm() + ": " + reply.message()));
             jobFailed |= isJob(order.step());
             waiting.clear();
-        } else if (phase != Phase.REMOVING
+        } else if (!removing
+                && phase != Phase.UNMOUNTING
                 && phase != Phase.GOING_BACK
                 && phase != Phase.RETIRING
                 && phase != Phase.RELEASING) {
@@ -206,7 +226,9 @@ final class DeploymentSteps {
 
     private Phase following() {
         return switch (phase) {
+            case UNMOUNTING -> failures.isEmpty() ? Phase.RELEASING : Phase.REMOVING;
             case RELEASING -> failures.isEmpty() ? Phase.STARTING : Phase.REMOVING;
+            case RETURNING -> Phase.GOING_BACK;
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : afterFailure();
             case CHANGING -> isStepwise() && !failures.isEmpty() ? afterFailure() : afterStage();
             case STOPPING -> ++stage < order.stops().size() ? Phase.STOPPING : Phase.RETIRING;
@@ -231,14 +253,17 @@ final class DeploymentSteps {
 
     private Phase afterFailure() {
         boolean onlyNew = phase == Phase.STARTING && stage == 0;
-        hasHalted = !mustRollBack && (jobFailed || (update == null ? ordered : !update.rollback() && !onlyNew));
+        hasHalted = !mustRollBack
+                && (jobFailed
+                        || (first && !kept.isEmpty())
+                        || (update == null ? ordered : !update.rollback() && !onlyNew));
         if (hasHalted) {
             outcome = "\nthe " + (update == null ? "deploy" : "update")
                     + " is halted: the VMs that it has not reached are unchanged";
             return Phase.ENDED;
         }
         rolledBack = phase == Phase.CHANGING || !changed.isEmpty();
-        return rolledBack ? Phase.GOING_BACK : Phase.REMOVING;
+        return rolledBack ? Phase.RETURNING : Phase.REMOVING;
     }
 
     /** A loop, because a deploy can have thousands of stages without work. */
@@ -254,6 +279,8 @@ final class DeploymentSteps {
 
     private Stream<HostRequest> requests() {
         return switch (phase) {
+            case UNMOUNTING -> order.unmounting().stream().map(step -> new HostRequest(Verb.STOP, step));
+            case RETURNING -> removals(order.takingOver());
             case RELEASING -> order.releasing().stream().map(step -> new HostRequest(Verb.STOP, step));
             case STARTING -> requests(order.stages().get(stage), Verb.START, VmChange.Kind.NEW);
             case CHANGING ->
@@ -267,9 +294,14 @@ final class DeploymentSteps {
                                 && (ordered || step.change().kind() == VmChange.Kind.STOP))
                         .map(step -> new HostRequest(Verb.RETIRE, step));
             case GOING_BACK -> changed.stream().map(step -> new HostRequest(Verb.BACK, step));
-            case REMOVING -> requests(steps, Verb.REMOVE, VmChange.Kind.NEW);
+            case REMOVING -> removals(steps);
             case UNDOING, ENDED -> Stream.empty();
         };
+    }
+
+    private Stream<HostRequest> removals(List<DeploymentPlan.Step> some) {
+        return requests(some, Verb.REMOVE, VmChange.Kind.NEW)
+                .map(request -> kept.contains(request.step()) ? new HostRequest(Verb.STOP, request.step()) : request);
     }
 
     private static Stream<HostRequest> requests(List<DeploymentPlan.Step> steps, Verb verb, VmChange.Kind... kinds) {
@@ -290,7 +322,8 @@ final class DeploymentSteps {
             note(request);
             if (request.verb() == Verb.START) {
                 started.add(request.step());
-            } else if (request.verb() == Verb.RUN_AS && request.step().change().kind() == VmChange.Kind.RESTART) {
+            } else if ((request.verb() == Verb.RUN_AS || request.verb() == Verb.STOP)
+                    && request.step().change().kind() == VmChange.Kind.RESTART) {
                 changed.add(request.step());
             }
         }
@@ -361,7 +394,10 @@ final class DeploymentSteps {
 
     /** Whether changed VMs are being rolled back or new ones removed. */
     boolean reverting() {
-        return phase == Phase.GOING_BACK || phase == Phase.REMOVING || phase == Phase.UNDOING;
+        return phase == Phase.RETURNING
+                || phase == Phase.GOING_BACK
+                || phase == Phase.REMOVING
+                || phase == Phase.UNDOING;
     }
 
     /** Whether an update has stopped at a failed VM without rolling back. */
@@ -395,6 +431,10 @@ final class DeploymentSteps {
     void undone(boolean forgotten) {
         phase = Phase.ENDED;
         outcome = forgotten ? outcomeText() : "";
+        if (!kept.isEmpty()) {
+            outcome += "; " + brief(kept.stream().map(DeploymentPlan.Step::vm).collect(Collectors.joining(", ")))
+                    + " could not start, and stays with its log until you deploy again or remove it";
+        }
     }
 
     private String outcomeText() {
@@ -456,6 +496,7 @@ final class DeploymentSteps {
         return String.join("\n", lines)
                 + outcome
                 + order.releasing().stream()
+                        .filter(step -> !changed.contains(step) || hasHalted)
                         .limit(MAX_FAILURES)
                         .map(step -> "\n" + step.vm() + " had to stop first, to release a volume: see 'stardust ps'")
                         .collect(Collectors.joining());

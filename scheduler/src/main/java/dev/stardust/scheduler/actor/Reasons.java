@@ -81,6 +81,8 @@ public record Reasons(Picture picture, String name) {
                 .filter(guard -> guard.place().equals(place()))
                 .isPresent();
         return waits.or(() -> Mirrors.withMirroredMounts(picture, vm()).boundBy())
+                .or(() -> Optional.of("it is a scheduled job, so only its next run moves to another host")
+                        .filter(why -> vm().ruled().schedule() != null))
                 .or(() -> Optional.of("it is stopped, or has only just started").filter(why -> !guarded))
                 .or(() -> FailoverPlan.obstacle(picture, name, now))
                 .or(() -> Optional.of(

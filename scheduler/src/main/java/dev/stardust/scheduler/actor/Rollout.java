@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -67,6 +68,9 @@ final class Rollout {
 
     /** The position of each VM in a {@link LargeRollout}; null for any other rollout. */
     private final Map<String, Integer> positions;
+
+    /** The new VMs that an undo does not delete. */
+    private final Set<String> kept = ConcurrentHashMap.newKeySet();
 
     /** @param storable false for a single VM, and while older nodes run that would not resume the rollout */
     Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Picture picture) {
@@ -176,6 +180,22 @@ final class Rollout {
                 && step.before() != null;
     }
 
+    /** Whether the deployment had no revision before. */
+    boolean isFirst() {
+        return entry.previous() == 0;
+    }
+
+    /** Exempts a new VM from an undo, so that its log stays. */
+    void keep(Step step) {
+        kept.add(step.vm());
+    }
+
+    private List<Step> added() {
+        return steps.stream()
+                .filter(step -> step.before() == null && !kept.contains(step.vm()))
+                .toList();
+    }
+
     boolean isStored() {
         return stored;
     }
@@ -208,7 +228,7 @@ final class Rollout {
         return isResumed() && found.get(step.vm()) == Stage.HEALTHY;
     }
 
-    /** Whether the cluster state no longer holds this rollout, because its deployment was removed. */
+    /** Whether the cluster state no longer holds this rollout, because its deployment was removed or a newer deploy has replaced it. */
     boolean isCancelled(Picture now) {
         return stored
                 && now.find(Kind.ROLLOUTS, deployment)
@@ -434,10 +454,7 @@ final class Rollout {
 
     /** Returns the transactions that delete those new VMs for which {@link #undo} has no capacity. */
     Stream<Function<Picture, Change<Void>>> beforeUndo() {
-        return deleting(steps.stream()
-                .filter(step -> step.before() == null)
-                .skip(UNDO_VMS)
-                .toList());
+        return deleting(added().stream().skip(UNDO_VMS).toList());
     }
 
     /** Returns the transactions that delete these new VMs. */
@@ -460,7 +477,7 @@ final class Rollout {
     /** Deletes the new VMs and the new revision, and finishes the rollout. */
     Change<Void> undo(Picture now) {
         List<Op> ops = new ArrayList<>(finish(now).then());
-        ops.addAll(deleteAdded(now, steps));
+        ops.addAll(deleteAdded(now, added()));
         if (!deployment.isEmpty()) {
             ops.add(
                     entry.previousSize() == null
@@ -497,7 +514,8 @@ final class Rollout {
                         entry.note() + ", rolled back to " + entry.previous() + ": " + why,
                         good.prune(),
                         Set.of(),
-                        good.overrides())));
+                        good.overrides(),
+                        good.images())));
         for (Step step : large ? List.<Step>of() : steps) {
             Change<Void> renumbered = renumber(now, step);
             when.addAll(renumbered.when());

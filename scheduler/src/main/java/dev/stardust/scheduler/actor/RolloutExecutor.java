@@ -57,6 +57,7 @@ final class RolloutExecutor {
                 rollout.steps(),
                 rollout.update(),
                 rollout.isOrdered(),
+                rollout.isFirst(),
                 step -> rollout.skips(step) || (rollout.isOrdered() && rollout.wasHealthy(step)));
         this.requests = new RolloutRequests(catalog, hosts, rollout, writer);
         this.waits = new RolloutWaits(catalog, hosts, rollout, writer, steps.order());
@@ -198,12 +199,20 @@ final class RolloutExecutor {
     }
 
     private synchronized void next(HostRequest order, VmReply reply) {
+        if (!reply.ok() && order.verb() == DeploymentSteps.Verb.START && waits.couldNotStart(order.step())) {
+            steps.keep(order.step());
+            rollout.keep(order.step());
+        }
         advance(steps.answered(order, reply));
     }
 
     /** Executes a request, and waits until the VM has reached the state that the deploy needs. */
     private CompletionStage<VmReply> execute(HostRequest order) {
         Step step = order.step();
+        if (steps.order().waitsForSchedule(step)
+                && (order.verb() == DeploymentSteps.Verb.START || order.verb() == DeploymentSteps.Verb.RUN_AS)) {
+            return limited(() -> requests.prepareJob(step));
+        }
         if (!waits.isNeeded(order)) {
             return limited(() -> requests.execute(order));
         }

@@ -93,7 +93,10 @@ final class RolloutRequests {
                                 .thenCompose(written -> new Run(step, true).attempt())
                         : revertEntry(step).thenCompose(written -> done(step));
             case REMOVE -> drained(step).thenCompose(idle -> act(step.vm(), step.place(), HostActor.Verb.REMOVE));
-            case STOP -> shutDown(step);
+            case STOP -> {
+                sent.add(step.vm()); // A rollback must start a VM again that only released a volume.
+                yield shutDown(step);
+            }
             case RETIRE ->
                 shutDown(step)
                         .thenCompose(reply -> reply.ok() ? remove(step) : CompletableFuture.completedStage(reply));
@@ -104,6 +107,23 @@ final class RolloutRequests {
                                         .thenCompose(written -> new Run(step, false).attempt())))
                         : new Run(step, false).attempt();
         };
+    }
+
+    /** Creates a scheduled job without running it. An existing one gets its new settings at its next run. */
+    CompletionStage<VmReply> prepareJob(Step step) {
+        return applyEntry(step)
+                .thenCompose(written -> hosts.look(step.place().host(), step.vm()))
+                .thenCompose(view -> view.isPresent() || step.before() != null
+                        ? done(step)
+                        : ask(
+                                step,
+                                catalog.now(),
+                                told -> new HostActor.StartVm(
+                                        step.vm(),
+                                        step.entry().spec(),
+                                        step.place().epoch(),
+                                        StopCause.SCHEDULED,
+                                        told)));
     }
 
     private CompletionStage<VmReply> shutDown(Step step) {

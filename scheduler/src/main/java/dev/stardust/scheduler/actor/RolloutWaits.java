@@ -9,16 +9,18 @@ import dev.stardust.scheduler.actor.DeploymentSteps.Verb;
 import dev.stardust.scheduler.deploy.HealthGate;
 import dev.stardust.scheduler.deploy.JobGate;
 import dev.stardust.scheduler.deploy.LastOutput;
+import dev.stardust.scheduler.deploy.StartGate;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Startup.Condition;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiFunction;
@@ -27,9 +29,6 @@ import java.util.function.Supplier;
 /** Polls the VMs that a deploy has started until they are ready, healthy or complete. Thread-safe. */
 final class RolloutWaits {
     private static final RetryPolicy WATCH = RetryPolicy.everyMs(300);
-
-    /** How long a dependency may take to boot if the file has no {@code update}. */
-    private static final int BOOT_S = 300;
 
     /** The response to a start, and the VM's status before and after it. */
     record Outcome(Optional<VmView> before, VmReply reply, Optional<VmView> after) {
@@ -44,6 +43,7 @@ final class RolloutWaits {
     /** The number of VMs that are being polled. */
     private final AtomicInteger watched = new AtomicInteger();
 
+    private final Set<String> notStarted = ConcurrentHashMap.newKeySet();
     private final Catalog catalog;
     private final HostDesk hosts;
     private final Rollout rollout;
@@ -60,7 +60,15 @@ final class RolloutWaits {
 
     boolean isNeeded(HostRequest request) {
         return (request.verb() == Verb.START || request.verb() == Verb.RUN_AS)
-                && (rollout.update() != null || order.awaited(request.step()).isPresent());
+                && (rollout.update() != null
+                        || order.awaited(request.step()).isPresent()
+                        || (!rollout.deployment().isEmpty()
+                                && StartGate.applies(request.step().entry().spec())));
+    }
+
+    /** Whether the wait for a VM failed because its command could not start. */
+    boolean couldNotStart(Step step) {
+        return notStarted.contains(step.vm());
     }
 
     CompletionStage<Outcome> observe(Step step, Supplier<CompletionStage<VmReply>> start) {
@@ -68,21 +76,31 @@ final class RolloutWaits {
                 .thenCompose(reply -> fetchStatus(step).thenApply(after -> new Outcome(before, reply, after))));
     }
 
-    /** A failure includes the VM's last output if the VM is a job or a dependency. */
+    /** A failure includes the VM's last output, unless a rolling update is about to replace the VM. */
     CompletionStage<VmReply> await(Step step, Outcome outcome) {
         Gate gate = outcome.reply().ok() ? gate(step, outcome) : null;
         if (gate == null) {
             return CompletableFuture.completedStage(outcome.reply());
         }
         watched.incrementAndGet();
-        return watch(step, gate)
+        return watch(step, (view, nowMs) -> {
+                    if (view != null && StartGate.couldNotStart(view)) {
+                        notStarted.add(step.vm());
+                    }
+                    return gate.apply(view, nowMs);
+                })
                 .whenComplete((reply, failure) -> watched.decrementAndGet())
                 .thenCompose(reply -> {
+                    if (reply.ok()
+                            && rollout.update() == null
+                            && order.awaited(step).isEmpty()) {
+                        return CompletableFuture.completedStage(reply);
+                    }
                     if (reply.ok()) {
                         return writer.write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
                                 .thenApply(done -> reply);
                     }
-                    return order.awaited(step).isEmpty()
+                    return order.awaited(step).isEmpty() && rollout.update() != null && !couldNotStart(step)
                             ? CompletableFuture.completedStage(reply)
                             : LastOutput.of(hosts, hostOf(step), step.vm())
                                     .thenApply(output ->
@@ -108,25 +126,8 @@ final class RolloutWaits {
             return new HealthGate(rollout.update(), spec, nowMs(), restarts)::observe;
         }
         return awaited == Condition.HEALTHY
-                ? HealthGate.untilVerdict(spec, BOOT_S, nowMs(), restarts)::observe
-                : started(spec, nowMs() + TimeUnit.SECONDS.toMillis(BOOT_S));
-    }
-
-    /** As in Docker, a VM whose command has exited again has still started. */
-    private static Gate started(ResolvedSpec vm, long deadlineMs) {
-        return (view, nowMs) -> {
-            if (vm.linux() == null
-                    || (view != null && (view.guest().ready() || view.exitCode() != null || view.restarts() > 0))) {
-                return Optional.of(VmReply.done(vm.name()));
-            }
-            boolean down = view != null && view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
-            return down || nowMs >= deadlineMs
-                    ? Optional.of(VmReply.failed(
-                            vm.name(),
-                            ErrorCode.INTERNAL,
-                            down ? "it did not start: " + view.reason() : "it did not start within " + BOOT_S + " s"))
-                    : Optional.empty();
-        };
+                ? HealthGate.untilVerdict(spec, StartGate.BOOT_S, nowMs(), restarts)::observe
+                : new StartGate(spec, nowMs())::observe;
     }
 
     private CompletionStage<VmReply> watch(Step step, Gate gate) {

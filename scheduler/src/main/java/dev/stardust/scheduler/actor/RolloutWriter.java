@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
+import dev.stardust.scheduler.deploy.Replacement;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -39,6 +40,11 @@ final class RolloutWriter {
     }
 
     ClusterException cancelled() {
+        if (catalog.now().find(Kind.DEPLOYMENTS, rollout.deployment()).isPresent()) {
+            return new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "the deploy of " + rollout.deployment() + " has stopped: " + Replacement.REASON);
+        }
         return new ClusterException(
                 ErrorCode.CONFLICT, "deployment " + rollout.deployment() + " was removed during the deploy");
     }

@@ -9,6 +9,8 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.scheduler.deploy.Replacement;
+import dev.stardust.scheduler.deploy.ScheduledJobs;
 import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.move.DrainController;
 import dev.stardust.scheduler.move.MoveExecutor;
@@ -170,6 +172,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
+    private final ScheduledJobs jobs;
     private final MoveExecutor moves;
     private final DrainController drains;
     private final Rebalancer rebalancer;
@@ -206,6 +209,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
+        jobs = new ScheduledJobs(catalog, this.hosts, events, Instant::now);
         MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem(), events, resize);
         moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
         drains = new DrainController(catalog, this.hosts, moves);
@@ -319,8 +323,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT,
                                         "VM " + vm
-                                                + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish,"
-                                                + " and try again");
+                                                + " is busy: it, or another VM of its deployment, " + Replacement.BUSY
+                                                + ". Wait for that to finish,"
+                                                + " and try again. A changed file replaces a deploy that is stuck");
                             });
                     return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
                 })
@@ -419,6 +424,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         deployParts.dropAbandoned();
         if (catalog.leaderTerm().isPresent()) {
             snapshots.tick();
+            jobs.tick();
         }
         if (decides()) {
             getContext()

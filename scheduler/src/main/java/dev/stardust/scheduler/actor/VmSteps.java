@@ -19,6 +19,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -47,7 +48,9 @@ final class VmSteps {
         Map.Entry<Integer, Revision> last = options.scaled().isEmpty()
                 ? null
                 : Revision.all(picture, deployment).lastEntry();
-        if (last == null) {
+        if (options.purpose() == DeployOptions.Purpose.ONLY) {
+            keptByScale = vm -> !options.reaches(vm);
+        } else if (last == null) {
             keptByScale = vm -> !options.scaled().isEmpty();
         } else {
             // A VM that was scaled away and is now needed again may have missed revisions.
@@ -100,12 +103,25 @@ final class VmSteps {
                         || (options.update() != null && options.update().freshDisks()))
                 && !options.partial()
                 && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
-        if (renewed || options.freshDisks().contains(name)) {
+        Step kept = renewed || options.resetsDisks(wanted) ? null : keepingDisks(before, wanted, place, older);
+        if (kept == null
+                || (wanted.ruled().recreate() != null
+                        && !options.partial()
+                        && !options.back()
+                        && kept.change().restarts())) {
             VmEntry fresh = options.back() ? wanted : keepingVolumes(wanted);
             requireOwnVolumes(fresh, before);
             return changed(before, fresh, place, resetDifferences(before, fresh), true, false);
         }
-        return keepingDisks(before, wanted, place, older);
+        return kept.change().kind() == VmChange.Kind.SAME && hasLostServer(before)
+                ? changed(before, kept.entry(), place, List.of(DeploymentPlan.RESTART), false, older)
+                : kept;
+    }
+
+    /** A file server that is created again gets another address, which a running client cannot follow. */
+    private boolean hasLostServer(VmEntry vm) {
+        return vm.spec().extras().shares().stream()
+                .anyMatch(share -> !picture.vms().containsKey(share.server()));
     }
 
     /** Returns the fields that change together with a disk reset. A restored VM's saved state and its host's choices are not in the file. */
@@ -169,7 +185,8 @@ final class VmSteps {
     /** Returns the VM as the file describes it, on the disks that it was created with. */
     private VmEntry target(VmEntry before, VmEntry wanted) {
         VmEntry made = before.asMade();
-        boolean sameFile = wanted.asked() != null && wanted.asked().equals(before.asked());
+        boolean sameFile =
+                wanted.asked() != null && wanted.asked().equals(before.asked()) && !hasOtherImageSettings(made, wanted);
         VmEntry unchanged = made.toBuilder()
                 .labels(wanted.labels())
                 .snapshots(wanted.snapshots())
@@ -214,6 +231,14 @@ final class VmSteps {
                 && made.spec().linux() != null
                 && !SpecChange.hasOtherImages(made.spec(), next);
         return wanted.with(leftSnapshot ? next.booting() : next);
+    }
+
+    /** An image can be replaced by one with the same files, but another command or other variables. */
+    private boolean hasOtherImageSettings(VmEntry made, VmEntry wanted) {
+        return wanted.ruled().freshDisk() != null
+                && !options.partial()
+                && !SpecChange.hasOtherImages(made.spec(), wanted.spec())
+                && !Objects.equals(made.spec().workload(), wanted.spec().workload());
     }
 
     /** Detaches the disks that 'device add' attached beyond those of the file. They keep their data. */

@@ -23,6 +23,9 @@ import java.util.stream.Collectors;
 
 /** The parts of a deploy's plan that concern dependencies, secrets, canaries and extra replicas. Has no side effects. */
 public final class ApplicationPlan {
+    /** The memory of a Compose service without a limit. PostgreSQL, Node.js and a JVM start in this. */
+    public static final int COMPOSE_MEMORY_MIB = 1024;
+
     private ApplicationPlan() {}
 
     /** Refuses a deploy that a held update, an older node or a missing health check would get wrong. */
@@ -76,6 +79,17 @@ public final class ApplicationPlan {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "deployment " + deployment + " was changed at the same time");
         }
+    }
+
+    /** Returns the remedies for a Compose project whose services have the default size, if memory is among the reasons. */
+    public static String memoryHint(List<VmEntry> wanted, String reasons) {
+        return reasons.contains("MiB")
+                        && wanted.stream()
+                                .anyMatch(vm -> vm.ruled().pruneReplicas() != null
+                                        && vm.spec().memoryMib() == COMPOSE_MEMORY_MIB)
+                ? "\na Compose service without 'mem_limit' reserves " + COMPOSE_MEMORY_MIB
+                        + " MiB. Set 'mem_limit' for each service, or let VMs share unused memory with 'stardust cluster set overcommit 2'"
+                : "";
     }
 
     /** Returns the replica groups with {@code pruneReplicas}. */

@@ -40,9 +40,14 @@ public final class HealthGate {
 
     /** Returns a gate for a VM with a health check. Its deadline leaves the check enough time to pass or fail. */
     public static HealthGate untilVerdict(ResolvedSpec spec, int bootS, long nowMs, int earlierRestarts) {
+        return untilVerdict(spec, bootS, 0, nowMs, earlierRestarts);
+    }
+
+    /** Also requires the VM to stay healthy for {@code healthyS}. */
+    public static HealthGate untilVerdict(ResolvedSpec spec, int bootS, int healthyS, long nowMs, int earlierRestarts) {
         HealthCheck check = spec.workload() == null ? null : spec.workload().health();
         int checksS = check == null ? 0 : check.retries() * (check.intervalS() + check.timeoutS());
-        return new HealthGate(new Update(1, 0, bootS + checksS, false, false), spec, nowMs, earlierRestarts);
+        return new HealthGate(new Update(1, healthyS, bootS + checksS, false, false), spec, nowMs, earlierRestarts);
     }
 
     /**
@@ -57,7 +62,7 @@ public final class HealthGate {
             return failed("it exited" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
         }
         if (view != null && view.guest().health().equals("unhealthy")) {
-            return failed("its health check is failing");
+            return failed(view.guest().whyUnhealthy());
         }
         healthySinceMs = view != null && isHealthy(view) ? Math.min(healthySinceMs, nowMs) : NOT_YET;
         if (healthySinceMs == NOT_YET) {
@@ -73,7 +78,7 @@ public final class HealthGate {
     private boolean isHealthy(VmView view) {
         boolean checked = spec.workload() != null && spec.workload().health() != null;
         boolean up = view.in(VmState.RUNNING, VmState.OUTGOING)
-                && (spec.linux() == null || view.guest().ready());
+                && (spec.linux() == null || (view.guest().ready() && StartGate.hasStarted(view)));
         return (up || view.in(VmState.SLEEPING))
                 && (!checked || view.guest().health().equals("healthy"));
     }

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.Care;
+import dev.stardust.vm.actor.GuestView;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmReply;
@@ -27,6 +28,7 @@ import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.spec.Rules;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -223,6 +225,17 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         // The VM was not necessarily removed: it may have migrated away, or its incoming migration may have failed.
         String state = vm.state().equals(VmState.GONE.label()) ? "no longer on this host" : vm.state();
         events.addForVm(vm.name(), vm.id(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
+    }
+
+    @Override
+    public String deploymentOf(String vm) {
+        return catalog.now().find(Kind.VMS, vm).map(VmEntry::deployment).orElse("");
+    }
+
+    @Override
+    public void healthChanged(String vm, GuestView guest) {
+        boolean failing = guest.health().equals(GuestStatus.UNHEALTHY);
+        events.addForVm(vm, catalog.now().idOf(vm), guest.health() + (failing ? ": " + guest.whyUnhealthy() : ""));
     }
 
     @Override

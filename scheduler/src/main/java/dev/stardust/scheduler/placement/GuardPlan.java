@@ -43,7 +43,11 @@ public final class GuardPlan {
                 }
                 // A VM without a worker keeps its guard as it is, because the kind of its next worker is not known yet.
                 boolean guarded = view.toRun()
-                        && picture.find(Kind.VMS, vm).filter(picture::failsOver).isPresent()
+                        && picture.find(Kind.VMS, vm)
+                                .filter(entry ->
+                                        entry.ruled().schedule() == null) // An interrupted run is not repeated.
+                                .filter(picture::failsOver)
+                                .isPresent()
                         && (view.worker().isEmpty()
                                 ? said != null && said.place().equals(here.place())
                                 : WorkerUse.isFenced(view.worker()));

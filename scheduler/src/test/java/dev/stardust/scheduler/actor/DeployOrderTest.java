@@ -51,7 +51,7 @@ final class DeployOrderTest {
         update = file.update();
         ApplicationPlan.surge(update, wanted, i -> plan.get(i).change().restarts())
                 .forEach(vm -> add(vm, VmChange.Kind.NEW));
-        return new DeploymentSteps(plan, update, true, step -> false);
+        return new DeploymentSteps(plan, update, true, false, step -> false);
     }
 
     private void add(VmEntry vm, VmChange.Kind kind) {
@@ -124,7 +124,7 @@ final class DeployOrderTest {
                 rounds(steps, steps.begin(), ""));
         assertTrue(steps.held());
 
-        DeploymentSteps back = new DeploymentSteps(plan, update.withoutCanary(), true, step -> false);
+        DeploymentSteps back = new DeploymentSteps(plan, update.withoutCanary(), true, false, step -> false);
         assertEquals(List.of("BACK web-1, BACK web-2"), rounds(back, back.resume(plan.subList(0, 2), "rejected"), ""));
         back.undone(true);
         assertTrue(back.rolledBackAsAsked());

@@ -99,6 +99,14 @@ public interface Care {
     /** Called when a VM has changed state. */
     default void changed(VmView vm) {}
 
+    /** Returns the deployment of a VM; empty if it has none. Internal: not part of the supported API. */
+    default String deploymentOf(String vm) {
+        return "";
+    }
+
+    /** Called when a guest has become unhealthy, or has recovered. Internal: not part of the supported API. */
+    default void healthChanged(String vm, GuestView guest) {}
+
     /** Records a garbage collection in a VM's guest. */
     default CompletionStage<Void> collected(String vm, GcStats.Run run) {
         return CompletableFuture.completedStage(null);

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -12,8 +13,20 @@ public sealed interface GuestRequest extends HostActor.Command, ClusterMessage {
      * Reads a part of a VM's serial log.
      *
      * @param sinceMs if not null, asks only for the offset of the first output since that time
+     * @param timed true to put its time before each line, otherwise null
      */
-    record ReadLog(String vm, long offset, Long sinceMs, ActorRef<LogPart> replyTo) implements GuestRequest {
+    record ReadLog(
+            String vm,
+            long offset,
+            Long sinceMs,
+            ActorRef<LogPart> replyTo,
+            @JsonInclude(JsonInclude.Include.NON_NULL) Boolean timed)
+            implements GuestRequest {
+        /** Reads without timestamps. */
+        public ReadLog(String vm, long offset, Long sinceMs, ActorRef<LogPart> replyTo) {
+            this(vm, offset, sinceMs, replyTo, null);
+        }
+
         /** Reads from an offset. */
         public ReadLog(String vm, long offset, ActorRef<LogPart> replyTo) {
             this(vm, offset, null, replyTo);

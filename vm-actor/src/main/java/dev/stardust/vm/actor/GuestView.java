@@ -1,12 +1,30 @@
 package dev.stardust.vm.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+
 /**
  * The readiness and health of a VM's guest, as its host sees them.
  *
  * @param ready whether the guest agent responds
  * @param health "starting", "healthy" or "unhealthy"; empty for a VM without a health check
+ * @param started whether the guest is set up and its main command has started; null from an older node
+ * @param problem the result and output of the last health check while the guest is unhealthy, otherwise null
  */
-public record GuestView(boolean ready, String health) {
+public record GuestView(
+        boolean ready,
+        String health,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean started,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String problem) {
     /** The status of a guest about which nothing is known. */
     public static final GuestView NONE = new GuestView(false, "");
+
+    /** Creates a view as an older node reports it. */
+    public GuestView(boolean ready, String health) {
+        this(ready, health, null, null);
+    }
+
+    /** Returns why the guest is unhealthy. Internal: not part of the supported API. */
+    public String whyUnhealthy() {
+        return "its health check is failing" + (problem == null ? "" : ": " + problem);
+    }
 }

@@ -2,13 +2,21 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.vm.start.VmDirectories;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.Locale;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -19,6 +27,10 @@ public final class SerialLogs {
 
     /** Small enough for one cluster message (an Artery frame). */
     private static final int MAX_PART_BYTES = 64 << 10;
+
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern(
+                    "uuuu-MM-dd'T'HH:mm:ss.SSS'Z '", Locale.ROOT)
+            .withZone(ZoneOffset.UTC);
 
     private final VmDirectories directories;
     private final Executor blocking;
@@ -36,6 +48,35 @@ public final class SerialLogs {
     /** Reads up to 64 KiB from {@code offset}. An offset past the end, as after a rotation, reads from the start. */
     public CompletionStage<LogPart> read(String vm, long offset) {
         return CompletableFuture.supplyAsync(() -> part(file(vm), offset), blocking);
+    }
+
+    /** Like {@link #read}, with the time before each line. Internal: not part of the supported API. */
+    public CompletionStage<LogPart> readTimed(String vm, long offset) {
+        return CompletableFuture.supplyAsync(() -> timed(file(vm), offset), blocking);
+    }
+
+    private static LogPart timed(Path file, long offset) {
+        // The byte before the part shows whether it starts a line.
+        LogPart raw = part(file, Math.max(0, offset - 1));
+        long from = raw.next() - raw.data().length;
+        int first = from == offset - 1 ? 1 : 0;
+        NavigableMap<Long, Long> times;
+        try {
+            times = new SerialLogTimes(file).byOffset();
+        } catch (IOException e) {
+            return LogPart.failed("cannot read the log's timestamps: " + e.getMessage());
+        }
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        int at = Math.min(first, raw.data().length);
+        for (; at < raw.data().length && out.size() < MAX_PART_BYTES; at++) {
+            if (at == 0 || raw.data()[at - 1] == '\n') {
+                Map.Entry<Long, Long> time = times.floorEntry(from + at);
+                out.writeBytes(TIME.format(Instant.ofEpochMilli(time == null ? 0 : time.getValue()))
+                        .getBytes(StandardCharsets.US_ASCII));
+            }
+            out.write(raw.data()[at]);
+        }
+        return new LogPart(out.toByteArray(), from + at, raw.more() || at < raw.data().length, "");
     }
 
     /**

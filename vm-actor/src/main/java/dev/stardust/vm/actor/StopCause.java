@@ -18,6 +18,9 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause RESTORED =
             new StopCause(Kind.UNWANTED, "it was not running at the time of the backup");
 
+    /** The cause for a scheduled job that has not run yet. */
+    public static final StopCause SCHEDULED = new StopCause(Kind.UNWANTED, "it waits for its schedule");
+
     /** A stop because the host reboots or powers off. */
     public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");
 

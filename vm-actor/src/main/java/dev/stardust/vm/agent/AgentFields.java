@@ -40,6 +40,8 @@ final class AgentFields {
     static final int VALUE = 24;
     static final int PARTIAL = 25;
     static final int SERVER = 30;
+    static final int LIMIT = 31;
+    static final int SYSCTL = 32;
     static final int WINDOW = 64;
     static final int OWNER = 65;
     static final int GROUP = 66;

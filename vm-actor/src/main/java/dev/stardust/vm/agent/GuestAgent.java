@@ -1,6 +1,8 @@
 package dev.stardust.vm.agent;
 
 import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.ResourceLimit;
+import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.channels.ByteChannel;
@@ -40,6 +42,10 @@ public final class GuestAgent implements AutoCloseable {
     private static final int RELEASE = 14;
     private static final int SET_MACS = 15;
     private static final int MOUNT_PERSISTENT = 16;
+    private static final int MOUNT_SHARED = 32;
+
+    /** Long enough for the file server to fail over. */
+    private static final long SERVER_WAIT_NS = TimeUnit.MINUTES.toNanos(4);
 
     private static final int MAX_METRICS = 256;
 
@@ -143,6 +149,23 @@ public final class GuestAgent implements AutoCloseable {
         return done(MOUNT_PERSISTENT, new AgentFields());
     }
 
+    /**
+     * Mounts a shared volume. Internal: not part of the supported API.
+     *
+     * @param address the address of its file server
+     * @param client a name that no other client of that server has
+     */
+    public CompletionStage<Void> mountShared(SharedMount mount, String address, String client) {
+        AgentFields fields = new AgentFields()
+                .add(AgentFields.SERVER, address)
+                .add(AgentFields.VALUE, client)
+                .add(AgentFields.PATH, mount.path())
+                .add(AgentFields.CODE, mount.readOnly() ? 1 : 0)
+                .add(AgentFields.MODE, mount.populate() ? 1 : 0)
+                .add(AgentFields.NANOSECONDS, SERVER_WAIT_NS);
+        return done(MOUNT_SHARED, mount.subpath() == null ? fields : fields.add(AgentFields.FOLDER, mount.subpath()));
+    }
+
     private CompletionStage<Void> mount(int by, String what, String path, boolean readOnly) {
         return done(
                 MOUNT_VOLUME,
@@ -169,6 +192,16 @@ public final class GuestAgent implements AutoCloseable {
         if (setup.tmpfs() != null) {
             setup.tmpfs().forEach((place, options) -> fields.add(AgentFields.PATH, place)
                     .add(AgentFields.TEXT, options));
+        }
+        if (setup.ulimits() != null) {
+            setup.ulimits()
+                    .forEach((name, limit) -> fields.add(
+                            AgentFields.LIMIT,
+                            ResourceLimit.NAMES.indexOf(name) + " " + limit.soft() + " " + limit.hard()));
+        }
+        if (setup.sysctls() != null) {
+            setup.sysctls()
+                    .forEach((name, value) -> fields.add(AgentFields.SYSCTL, name.replace('.', '/') + "=" + value));
         }
         return done(SET_UP, fields.add(AgentFields.CODE, setup.readOnly() == null ? 0 : 1));
     }

@@ -397,6 +397,7 @@ public record PackedVm(
             PackedVm said = Json.read(json, PackedVm.class);
             require(said.vm().name().matches("[a-z0-9-]{1,40}"));
             said.vm().requireNoFolders();
+            SaveRestrictions.requireUnshared(said.vm());
             PackedVm known = of(said.vm(), Objects.toString(said.made(), ""), false);
             known.validate();
             said.validateRegions();

@@ -114,11 +114,17 @@ public record HostEntry(
     /** Supports disks and volumes of up to 8 TiB, and reports how full they are. Internal: not part of the supported API. */
     public static final int SIZES_LEVEL = 21;
 
+    /** Adds shared volumes, scheduled jobs, and revisions that keep their images. Internal: not part of the supported API. */
+    public static final int SERVICES_LEVEL = 22;
+
+    /** The most volumes and host directories of a VM below {@link #SERVICES_LEVEL}. */
+    private static final int FORMER_MOUNTS = 8;
+
     /** The largest volume below {@link #SIZES_LEVEL}. Internal: not part of the supported API. */
     public static final int FORMER_VOLUME_MIB = 256 << 10;
 
     /** The feature level of this version. */
-    public static final int LEVEL = SIZES_LEVEL;
+    public static final int LEVEL = SERVICES_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
@@ -135,6 +141,18 @@ public record HostEntry(
             new Feature(STORAGE_LEVEL, "deduplication", vm -> vm.extras().setsDedup()),
             new Feature(SIZES_LEVEL, "volumes of more than 256 GiB", vm -> vm.extras().volumes().stream()
                     .anyMatch(volume -> volume.sizeMib() > FORMER_VOLUME_MIB)),
+            new Feature(SERVICES_LEVEL, "log settings", vm -> vm.extras().log() != null),
+            new Feature(SERVICES_LEVEL, "shared volumes", vm -> vm.extras().usesNfs()),
+            new Feature(
+                    SERVICES_LEVEL,
+                    "more than 8 mounts",
+                    vm -> vm.extras().mountPoints().size() > FORMER_MOUNTS),
+            new Feature(
+                    SERVICES_LEVEL,
+                    "ulimits, sysctls and envFrom",
+                    vm -> workloadOf(vm).guest().ulimits() != null
+                            || workloadOf(vm).guest().sysctls() != null
+                            || workloadOf(vm).secretUses().stream().anyMatch(use -> use.variables() != null)),
             new Feature(RESILIENCE_LEVEL, "replicated disks", vm -> vm.extras().replicatesDisks()),
             new Feature(APPLICATION_LEVEL, "cluster secrets", vm -> !workloadOf(vm)
                     .secretUses()

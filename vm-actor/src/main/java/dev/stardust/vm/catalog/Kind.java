@@ -79,6 +79,9 @@ public final class Kind<T> {
     public static final Kind<Revision> PLANS = json("plans/", Revision.class);
     public static final Kind<Quota> QUOTAS = json("quotas/", Quota.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<ScheduleEntry> SCHEDULES = json("schedules/", ScheduleEntry.class);
+
     /** The current version of each secret. Internal: not part of the supported API. */
     public static final Kind<String> SECRETS = text("secrets/");
 
@@ -183,6 +186,7 @@ public final class Kind<T> {
             ROLLOUT_STEPS,
             PLANS,
             QUOTAS,
+            SCHEDULES,
             SECRETS,
             SECRET_VERSIONS,
             TOKENS,

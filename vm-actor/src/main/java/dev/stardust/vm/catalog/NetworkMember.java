@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.Subnet;
+import dev.stardust.vm.spec.SharedMount;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -15,8 +16,26 @@ import java.util.Set;
  * A VM on the cluster network, as the cluster state describes it.
  *
  * @param host the id of its host
+ * @param fileServers the VMs that serve its shared volumes
+ * @param fileServer whether it serves a shared volume
  */
-public record NetworkMember(String vm, int address, String host, ClusterInterface settings, Service service) {
+public record NetworkMember(
+        String vm,
+        int address,
+        String host,
+        ClusterInterface settings,
+        Service service,
+        List<String> fileServers,
+        boolean fileServer) {
+    public NetworkMember {
+        fileServers = fileServers == null ? List.of() : fileServers; // An older node's zone file omits it.
+    }
+
+    /** Creates a member without shared volumes. */
+    public NetworkMember(String vm, int address, String host, ClusterInterface settings, Service service) {
+        this(vm, address, host, settings, service, List.of(), false);
+    }
+
     /** Whether a VM should get new connections. Better states come later. */
     public enum Service {
         /** It is not running, has not passed its health check, or is about to be updated. */
@@ -40,12 +59,21 @@ public record NetworkMember(String vm, int address, String host, ClusterInterfac
     /** Returns the member of that name, if the VM exists and is on the cluster network. */
     public static Optional<NetworkMember> find(Picture picture, String vm) {
         Placement place = picture.placements().get(vm);
-        return addressOf(picture, vm).filter(address -> place != null).flatMap(address -> picture.vms()
-                .get(vm)
-                .spec()
-                .clusterInterface()
-                .map(settings ->
-                        new NetworkMember(vm, address, place.host(), settings, service(picture, vm, place.host()))));
+        return addressOf(picture, vm).filter(address -> place != null).flatMap(address -> {
+            ResolvedSpec spec = picture.vms().get(vm).spec();
+            return spec.clusterInterface()
+                    .map(settings -> new NetworkMember(
+                            vm,
+                            address,
+                            place.host(),
+                            settings,
+                            service(picture, vm, place.host()),
+                            spec.extras().shares().stream()
+                                    .map(SharedMount::server)
+                                    .distinct()
+                                    .toList(),
+                            spec.extras().fileServer()));
+        });
     }
 
     /** A VM keeps its address even while a deploy has taken it off the cluster network. */

@@ -41,6 +41,7 @@ import java.util.zip.GZIPOutputStream;
  * @param prune for a plan, whether it stops VMs that are no longer in the file
  * @param freshDisks for a plan, the VMs whose disks are reset to their images
  * @param overrides the deploy's options that replace values of the file; null if it had none
+ * @param images its {@link RevisionImages}; null if it keeps none
  */
 public record Revision(
         String file,
@@ -50,7 +51,8 @@ public record Revision(
         String note,
         boolean prune,
         Set<String> freshDisks,
-        @JsonInclude(JsonInclude.Include.NON_NULL) DeployOverrides overrides) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) DeployOverrides overrides,
+        @JsonInclude(JsonInclude.Include.NON_NULL) byte[] images) {
     /** Keeps the base64 form below the size limit of a value in the cluster state. */
     private static final int MOST_PACKED_BYTES = 40 << 10;
 
@@ -60,6 +62,19 @@ public record Revision(
         counts = new TreeMap<>(counts);
         freshDisks = new TreeSet<>(freshDisks);
         overrides = DeployOverrides.NONE.equals(overrides) ? null : overrides;
+    }
+
+    /** A revision that keeps no images. */
+    public Revision(
+            String file,
+            byte[] packed,
+            Map<String, Integer> counts,
+            String made,
+            String note,
+            boolean prune,
+            Set<String> freshDisks,
+            DeployOverrides overrides) {
+        this(file, packed, counts, made, note, prune, freshDisks, overrides, null);
     }
 
     /** A revision without overrides. */
@@ -77,15 +92,10 @@ public record Revision(
     /** Creates a revision with the current time. */
     public static Revision of(
             String file, String text, Map<String, Integer> counts, String note, boolean prune, Set<String> freshDisks) {
-        ByteArrayOutputStream packed = new ByteArrayOutputStream();
-        try (OutputStream out = new GZIPOutputStream(packed)) {
-            out.write(text.getBytes(StandardCharsets.UTF_8));
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        byte[] packed = pack(text);
         return new Revision(
                 file,
-                packed.size() > MOST_PACKED_BYTES ? null : packed.toByteArray(),
+                packed.length > MOST_PACKED_BYTES ? null : packed,
                 counts,
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
                 note,
@@ -101,6 +111,20 @@ public record Revision(
                     file + " was too large to store in the cluster state: deploy your own copy of the file with"
                             + " 'stardust deploy'");
         }
+        return unpack(packed);
+    }
+
+    static byte[] pack(String text) {
+        ByteArrayOutputStream packed = new ByteArrayOutputStream();
+        try (OutputStream out = new GZIPOutputStream(packed)) {
+            out.write(text.getBytes(StandardCharsets.UTF_8));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return packed.toByteArray();
+    }
+
+    static String unpack(byte[] packed) {
         try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
@@ -121,12 +145,17 @@ public record Revision(
 
     /** Returns a copy with another note. */
     public Revision noted(String other) {
-        return new Revision(file, packed, counts, made, other, prune, freshDisks, overrides);
+        return new Revision(file, packed, counts, made, other, prune, freshDisks, overrides, images);
     }
 
     /** Returns a copy with other overrides, which may be null. Internal: not part of the supported API. */
     public Revision overriding(DeployOverrides other) {
-        return new Revision(file, packed, counts, made, note, prune, freshDisks, other);
+        return new Revision(file, packed, counts, made, note, prune, freshDisks, other, images);
+    }
+
+    /** Returns a copy with other {@link RevisionImages}, which may be null. Internal: not part of the supported API. */
+    public Revision withImages(byte[] other) {
+        return new Revision(file, packed, counts, made, note, prune, freshDisks, overrides, other);
     }
 
     /** Returns the overrides for parsing the file. Internal: not part of the supported API. */
@@ -134,11 +163,14 @@ public record Revision(
         return overrides == null ? DeployOverrides.NONE : overrides;
     }
 
-    /** Whether both revisions have the same text, replica counts and overrides. Internal: not part of the supported API. */
+    /** Whether both revisions have the same text, replica counts, overrides and known images. Internal: not part of the supported API. */
     public boolean describesSameVms(Revision other) {
         return Arrays.equals(packed, other.packed)
                 && counts.equals(other.counts)
-                && Objects.equals(overrides, other.overrides);
+                && Objects.equals(overrides, other.overrides)
+                && (images == null
+                        || other.images == null
+                        || RevisionImages.of(this).isSameAs(RevisionImages.of(other)));
     }
 
     /** Returns the name of a revision's entry in the cluster state. */

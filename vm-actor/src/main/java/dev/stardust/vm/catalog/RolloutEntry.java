@@ -147,6 +147,22 @@ public record RolloutEntry(
                 ordered);
     }
 
+    /** Returns this rollout halted, with an id that no leader executes. */
+    public RolloutEntry abandoned(String why) {
+        return new RolloutEntry(
+                id + "-abandoned",
+                State.HALTED,
+                update,
+                changes,
+                previous,
+                revision,
+                previousSize,
+                note,
+                why,
+                null,
+                ordered);
+    }
+
     /** Returns this rollout in another state. {@code why} is null unless a VM has failed. */
     public RolloutEntry in(State next, String why) {
         return new RolloutEntry(id, next, update, changes, previous, revision, previousSize, note, why, null, ordered);

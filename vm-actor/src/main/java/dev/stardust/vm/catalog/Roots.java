@@ -59,10 +59,10 @@ public final class Roots {
             Kind.RECLAIMS,
             Kind.MIRRORS,
             Kind.DEPLOYMENTS,
-            Kind.REVISIONS,
             Kind.ROLLOUTS,
             Kind.PLANS,
             Kind.QUOTAS,
+            Kind.SCHEDULES,
             Kind.SECRETS,
             Kind.TOKENS,
             Kind.JOIN_TOKENS,
@@ -136,6 +136,8 @@ public final class Roots {
             if (image.boot() != null && image.boot().own() != null) {
                 files(who, image.boot().own().image(), image.boot().own().initrd());
             }
+        } else if (value instanceof Revision revision) {
+            RevisionImages.of(revision).byName().values().forEach(image -> add(image, Kind.IMAGES, who));
         } else if (value instanceof ImageLoad) {
             manifest(kind.name(who), who);
         } else if (value instanceof KernelEntry kernel) {

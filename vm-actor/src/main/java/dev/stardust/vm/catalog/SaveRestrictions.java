@@ -31,12 +31,32 @@ public final class SaveRestrictions {
     /** Whether a snapshot of the VM holds only its disks, whatever the request includes. */
     public static boolean savesOnlyDisks(ResolvedSpec vm) {
         return !vm.hypervisor().driver().has(Capability.SAVE_MEMORY)
-                || !vm.extras().folders().isEmpty();
+                || !vm.extras().folders().isEmpty()
+                || vm.extras().usesNfs();
     }
 
     /** Refuses a VM that {@link #savesOnlyDisks}. */
     public static void requireSavableMemory(ResolvedSpec vm) {
-        refuse(containerObstacle(vm).or(() -> directoryObstacle(vm)));
+        refuse(containerObstacle(vm).or(() -> directoryObstacle(vm)).or(() -> sharingObstacle(vm)));
+    }
+
+    /** Saved memory would hold sessions, locks and unwritten data that the other side has forgotten. */
+    private static Optional<String> sharingObstacle(ResolvedSpec vm) {
+        return Optional.of(vm)
+                .filter(each -> each.extras().usesNfs())
+                .map(each -> "VM " + vm.name()
+                        + " mounts or serves a shared volume, so its memory cannot be saved. 'stardust snapshot create "
+                        + vm.name() + "' saves its disks");
+    }
+
+    /** A bundle must not name a file server of the cluster that runs it. */
+    public static void requireUnshared(ResolvedSpec vm) {
+        refuse(
+                Optional.of(vm)
+                        .filter(each -> each.extras().usesNfs())
+                        .map(
+                                each -> "VM " + vm.name()
+                                        + " mounts or serves a shared volume, which a bundle cannot include. Use 'stardust commit' for its root disk, and 'stardust volume export' for the volume"));
     }
 
     private static Optional<String> containerObstacle(ResolvedSpec vm) {
@@ -75,6 +95,7 @@ public final class SaveRestrictions {
     /** Refuses a VM that cannot become a base. */
     static void requireMovable(ResolvedSpec vm) {
         requireSavable(vm);
+        refuse(sharingObstacle(vm));
         if (vm.extras().persistentMemory() != null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -98,6 +119,9 @@ public final class SaveRestrictions {
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             return Optional.of(
                     "it boots through a BIOS, so its memory cannot be saved. Boot its CD with --iso-boot=fast");
+        }
+        if (vm.extras().usesNfs()) {
+            return Optional.of("it mounts or serves a shared volume, whose locks expire during a sleep");
         }
         return vm.extras().folders().stream()
                 .findFirst()

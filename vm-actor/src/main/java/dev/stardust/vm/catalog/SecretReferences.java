@@ -27,6 +27,9 @@ public final class SecretReferences {
     /** The variables, arguments and files in /run/secrets must fit in one frame of the agent protocol. */
     private static final int MAX_SMALL_BYTES = 32 << 10;
 
+    /** The limit with {@code envFrom}, whose secret also holds the names. */
+    private static final int MAX_LISTED_BYTES = 54 << 10;
+
     /** How long an unused version is kept, so that a deploy can still refer to it. */
     private static final long UNUSED_MS = TimeUnit.HOURS.toMillis(1);
 
@@ -52,19 +55,21 @@ public final class SecretReferences {
                                                         use.secret(),
                                                         picture.all(Kind.SECRETS)
                                                                 .keySet())))));
+        boolean listed = resolved.workload().secretUses().stream().anyMatch(use -> use.variables() != null);
+        int limit = listed ? MAX_LISTED_BYTES : MAX_SMALL_BYTES;
         long bytes = 0;
         for (SecretUse use : resolved.workload().secretUses()) {
             SecretVersion value = use.file() == null
                     ? picture.find(Kind.SECRET_VERSIONS, use.key()).orElse(null)
                     : null;
             bytes += value == null ? 0 : value.sizeBytes();
-            if (value != null && (value.directory() || bytes > MAX_SMALL_BYTES)) {
+            if (value != null && (value.directory() || bytes > limit)) {
                 throw new ClusterException(
                         ErrorCode.USAGE,
                         "VM " + vm.name() + " cannot use the secret " + use.secret() + " there: "
                                 + (value.directory()
                                         ? "it is a directory"
-                                        : "variables, arguments and 'secrets' are limited to " + (MAX_SMALL_BYTES >> 10)
+                                        : "variables, arguments and 'secrets' are limited to " + (limit >> 10)
                                                 + " KiB in total")
                                 + ". Mount it with 'files'");
             }

@@ -31,6 +31,7 @@ public final class SpecChange {
         FILE_FIELD_NAMES.put("workload", "command or environment");
         FILE_FIELD_NAMES.put("strict", "isolation");
         FILE_FIELD_NAMES.put("folders", "volumes");
+        FILE_FIELD_NAMES.put("shares", "shared volumes");
         FILE_FIELD_NAMES.put("terminal", "console");
     }
 

@@ -360,7 +360,7 @@ public record VmEntry(
     /** Returns why the VM cannot fail over, or empty if it can. */
     public Optional<String> boundBy() {
         Rules asked = ruled();
-        if (asked.restart() == Rules.Restart.NEVER) {
+        if (asked.restart() == Rules.Restart.NEVER && asked.schedule() == null) {
             return Optional.of("its restart policy is 'never'");
         }
         if (asked.from() == Rules.Origin.HOST) {

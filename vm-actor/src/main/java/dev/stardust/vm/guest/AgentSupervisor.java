@@ -31,7 +31,9 @@ final class AgentSupervisor {
     /** A guest on an overloaded host responds late. After this much silence the connection counts as dead. */
     private static final long PING_TIMEOUT_MS = 30_000;
 
-    /** The longest pause between the health checks of the start period, as in Docker. */
+    /** The bounds of the pause between the checks of a guest that is not healthy. The pause grows with the wait. */
+    private static final long FIRST_INTERVAL_MS = 500;
+
     private static final long START_INTERVAL_MS = 5_000;
 
     private static final long NEVER = Long.MAX_VALUE;
@@ -94,6 +96,12 @@ final class AgentSupervisor {
     private long checkUntilMs = NEVER;
     private long startPeriodEndMs = NEVER;
     private long checkedMs;
+    /** A failed check before this time does not count, so the early checks do not shorten the time to a verdict. */
+    private long countsAtMs;
+
+    private long waitingSinceMs;
+    private String problem = "";
+    private boolean started;
     private int failures;
     private String health;
     private boolean exitReported;
@@ -184,6 +192,7 @@ final class AgentSupervisor {
         LongUnaryOperator later = atMs -> atMs == NEVER ? NEVER : atMs + suspendedMs;
         pingUntilMs = later.applyAsLong(pingUntilMs);
         startPeriodEndMs = later.applyAsLong(startPeriodEndMs);
+        countsAtMs += suspendedMs;
         checkAtMs = later.applyAsLong(checkAtMs);
         checkUntilMs = later.applyAsLong(checkUntilMs);
         if (phase == Phase.RESTING) {
@@ -234,9 +243,10 @@ final class AgentSupervisor {
         if (command) {
             steps.add(Do.ASK_WORKLOAD);
         } else {
+            started = true;
             expectCheck(nowMs);
         }
-        return steps;
+        return withReport(steps);
     }
 
     List<Step> notConnected(long nowMs) {
@@ -270,6 +280,7 @@ final class AgentSupervisor {
     }
 
     List<Step> workloadRuns(long nowMs) {
+        started = true;
         expectCheck(nowMs);
         return steps(Do.FOLLOW);
     }
@@ -302,11 +313,12 @@ final class AgentSupervisor {
         return steps();
     }
 
-    List<Step> checked(boolean good, long nowMs) {
+    /** @param failure how the check failed, or null if it passed */
+    List<Step> checked(String failure, long nowMs) {
         if (checkUntilMs == NEVER) {
             return steps(); // The check timed out and was already counted as failed.
         }
-        count(good, nowMs);
+        count(failure, nowMs);
         return steps();
     }
 
@@ -327,11 +339,11 @@ final class AgentSupervisor {
             steps.add(Do.PING);
         }
         if (nowMs >= checkUntilMs) {
-            count(false, nowMs);
+            count("it did not finish within " + check.timeoutS() + " s", nowMs);
             steps.add(Do.STOP_CHECK);
         }
         if (nowMs >= checkAtMs && phase != Phase.UP) {
-            count(false, nowMs); // An unreachable agent counts as a failed check, since the guest may hang.
+            count("the guest agent does not respond", nowMs); // The guest may hang.
         } else if (nowMs >= checkAtMs) {
             checkAtMs = NEVER;
             checkUntilMs = nowMs + check.timeoutS() * MS_PER_S;
@@ -341,27 +353,38 @@ final class AgentSupervisor {
     }
 
     private void expectCheck(long nowMs) {
-        if (check != null) {
-            if (startPeriodEndMs == NEVER) {
-                startPeriodEndMs = nowMs + check.graceS() * MS_PER_S;
-            }
-            checkAtMs =
-                    nowMs + Math.min(check.intervalS() * MS_PER_S, isInStartPeriod(nowMs) ? START_INTERVAL_MS : NEVER);
+        if (check == null) {
+            return;
         }
+        long intervalMs = check.intervalS() * MS_PER_S;
+        if (startPeriodEndMs == NEVER) {
+            startPeriodEndMs = nowMs + check.graceS() * MS_PER_S;
+            waitingSinceMs = nowMs;
+            countsAtMs = nowMs + intervalMs;
+        }
+        long earlyMs = Math.min(START_INTERVAL_MS, Math.max(FIRST_INTERVAL_MS, (nowMs - waitingSinceMs) / 4));
+        checkAtMs = health.equals(GuestStatus.HEALTHY)
+                ? nowMs + intervalMs
+                : Math.min(nowMs + Math.min(intervalMs, earlyMs), countsAtMs > nowMs ? countsAtMs : NEVER);
     }
 
     private boolean isInStartPeriod(long nowMs) {
         return nowMs < startPeriodEndMs && health.equals(GuestStatus.STARTING);
     }
 
-    private void count(boolean good, long nowMs) {
+    private void count(String failure, long nowMs) {
         checkedMs = checkingMs(nowMs);
         checkUntilMs = NEVER;
-        failures = good || isInStartPeriod(nowMs) ? 0 : failures + 1;
-        if (good) {
+        if (failure == null) {
+            failures = 0;
             health = GuestStatus.HEALTHY;
-        } else if (failures >= check.retries()) {
-            health = GuestStatus.UNHEALTHY;
+            countsAtMs = nowMs;
+        } else if (nowMs >= countsAtMs && !isInStartPeriod(nowMs)) {
+            countsAtMs = nowMs + check.intervalS() * MS_PER_S;
+            if (++failures >= check.retries()) {
+                health = GuestStatus.UNHEALTHY;
+                problem = failure;
+            }
         }
         expectCheck(nowMs);
     }
@@ -383,7 +406,8 @@ final class AgentSupervisor {
     }
 
     private List<Step> withReport(List<Step> steps) {
-        GuestStatus now = new GuestStatus(phase == Phase.UP, health);
+        GuestStatus now = new GuestStatus(
+                phase == Phase.UP, health, started, health.equals(GuestStatus.UNHEALTHY) ? problem : "");
         if (!now.equals(reported)) {
             reported = now;
             steps.add(new Report(now));

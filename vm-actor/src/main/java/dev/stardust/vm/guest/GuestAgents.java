@@ -4,6 +4,7 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
+import dev.stardust.vm.agent.ExitStatus;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.agent.OutputListener;
@@ -28,6 +29,7 @@ import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,6 +65,7 @@ public final class GuestAgents {
     private volatile BiConsumer<String, GuestAgent> onSetUp = (vm, agent) -> {};
 
     private volatile GuestSecrets secrets;
+    private volatile UnaryOperator<String> addresses = vm -> null;
 
     // Confined to the event loop.
     private final Map<String, Guest> guests = new HashMap<>();
@@ -94,6 +97,11 @@ public final class GuestAgents {
         this.threads = threads;
         this.clockMs = clockMs;
         secrets = new GuestSecrets(null, threads);
+    }
+
+    /** Sets the lookup of a VM's address on the cluster network, which returns null for an unknown VM. */
+    public void useAddresses(UnaryOperator<String> lookup) {
+        addresses = lookup;
     }
 
     public void useSecrets(SecretStore store) {
@@ -311,7 +319,7 @@ public final class GuestAgents {
             case PREPARE ->
                 then(
                         guest,
-                        GuestConfiguration.prepare(guest.agent, guest.spec, guest.network, secrets),
+                        GuestConfiguration.prepare(guest.agent, guest.spec, guest.network, secrets, addresses),
                         (done, failure) -> prepared(guest, failure));
             case ASK_WORKLOAD ->
                 then(
@@ -439,17 +447,29 @@ public final class GuestAgents {
         DiscardedOutput drain = new DiscardedOutput();
         then(guest, start(guest.vm, guest.agent, healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
             if (failure != null) {
-                return guest.supervisor.checked(false, now());
+                return guest.supervisor.checked(Causes.text(failure), now());
             }
             guest.check = drain.attach(execution);
             then(
                     guest,
                     execution.exit(),
                     (status, lost) -> guest.check == execution
-                            ? guest.supervisor.checked(lost == null && status.code() == 0, now())
+                            ? guest.supervisor.checked(
+                                    lost == null ? failureOf(guest, status, drain) : Causes.text(lost), now())
                             : List.of());
             return List.of();
         });
+    }
+
+    /** Returns null if the check has passed. */
+    private static String failureOf(Guest guest, ExitStatus status, DiscardedOutput output) {
+        List<String> command = guest.spec.workload().health().command();
+        if (status.code() == 0) {
+            return null;
+        }
+        return command.get(0).equals(HealthCheck.BUILT_IN)
+                ? "nothing listens on port " + command.get(command.size() - 1)
+                : "exit code " + status.code() + (output.end().isEmpty() ? "" : ": " + output.end());
     }
 
     /**

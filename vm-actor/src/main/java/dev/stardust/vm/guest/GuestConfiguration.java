@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.SecretUse;
+import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.nio.charset.StandardCharsets;
@@ -19,9 +20,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -113,10 +116,22 @@ final class GuestConfiguration {
 
     /** Mounts the volumes, host directories and files one by one, parents first, and then applies the other guest settings. */
     static CompletionStage<Void> prepare(
-            GuestAgent agent, ResolvedSpec spec, GuestAddresses network, GuestSecrets secrets) {
+            GuestAgent agent,
+            ResolvedSpec spec,
+            GuestAddresses network,
+            GuestSecrets secrets,
+            UnaryOperator<String> addresses) {
         List<Mount> mounts = new ArrayList<>();
         for (VolumeMount volume : spec.extras().volumes()) {
             mounts.add(new Mount(volume.path(), "volume " + volume.name(), () -> agent.mountVolume(volume)));
+        }
+        for (SharedMount share : spec.extras().shares()) {
+            // Without a server the mount times out, unless the guest has it already.
+            String address = Objects.requireNonNullElse(addresses.apply(share.server()), "0.0.0.0");
+            mounts.add(new Mount(
+                    share.path(),
+                    "volume " + share.volume(),
+                    () -> agent.mountShared(share, address, Objects.requireNonNullElse(spec.id(), spec.name()))));
         }
         for (FolderMount folder : spec.extras().folders()) {
             String tag = HostFolders.tag(spec.extras(), folder);

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
@@ -50,7 +51,13 @@ record GuestSecrets(SecretStore store, Executor threads) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     Map<String, String> variables = new HashMap<>(command.variables());
-                    variables.replaceAll((name, value) -> reveal.apply(value));
+                    Map<String, String> listed = new HashMap<>();
+                    workload.secretUses().stream()
+                            .filter(use -> use.variables() != null)
+                            .forEach(use -> listed.putAll(variables(use)));
+                    variables.replaceAll((name, value) -> value.equals(SecretUse.FROM_VARIABLES)
+                            ? listed.getOrDefault(name, "")
+                            : reveal.apply(value));
                     return new GuestCommand(
                             command.arguments().stream().map(reveal).toList(),
                             variables,
@@ -63,15 +70,28 @@ record GuestSecrets(SecretStore store, Executor threads) {
     }
 
     private String text(SecretUse use) {
-        return read(use, (stored, value) -> {
-            byte[] bytes = value.readAllBytes();
-            String text = new String(bytes, StandardCharsets.UTF_8);
-            if (text.indexOf(0) >= 0 || !Arrays.equals(bytes, text.getBytes(StandardCharsets.UTF_8))) {
-                throw new IOException(
-                        "a variable or an argument must be UTF-8 text without zero bytes. Deliver it as a file");
-            }
-            return text;
-        });
+        return read(use, (stored, value) -> text(value, use.variables() != null));
+    }
+
+    private static String text(InputStream value, boolean allowsZeros) throws IOException {
+        byte[] bytes = value.readAllBytes();
+        String text = new String(bytes, StandardCharsets.UTF_8);
+        if ((!allowsZeros && text.indexOf(0) >= 0) || !Arrays.equals(bytes, text.getBytes(StandardCharsets.UTF_8))) {
+            throw new IOException(
+                    "a variable or an argument must be UTF-8 text without zero bytes. Deliver it as a file");
+        }
+        return text;
+    }
+
+    /** Each variable is a line, or ends with a zero byte if the secret has any. */
+    private Map<String, String> variables(SecretUse use) {
+        String text = text(use).replaceFirst("^\uFEFF", "");
+        Map<String, String> all = new HashMap<>();
+        (text.indexOf(0) >= 0 ? Stream.of(text.split("\0")) : text.lines())
+                .map(line -> line.split("=", 2))
+                .filter(pair -> pair.length == 2)
+                .forEach(pair -> all.put(pair[0], pair[1]));
+        return all;
     }
 
     /** Returns the content of each file in {@code /run/secrets}. */

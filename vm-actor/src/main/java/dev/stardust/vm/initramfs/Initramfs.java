@@ -27,19 +27,25 @@ public final class Initramfs {
 
     /** Like {@link #own(Path, Path)}, but can omit the drivers of persistent memory, which take time to unpack. */
     public static void own(Path modulesRoot, boolean persistentMemory, Path out) throws IOException {
+        own(modulesRoot, persistentMemory, NfsRole.NONE, out);
+    }
+
+    /** Also includes the modules for shared volumes. Internal: not part of the supported API. */
+    public static void own(Path modulesRoot, boolean persistentMemory, NfsRole nfs, Path out) throws IOException {
         try (CpioWriter cpio = new CpioWriter(new BufferedOutputStream(Files.newOutputStream(out)))) {
             cpio.folder("dev");
             cpio.folder("proc");
             cpio.folder("sys");
             cpio.program("init", agent());
             if (modulesRoot != null) {
-                modules(KernelModules.read(modulesRoot), persistentMemory, cpio);
+                modules(KernelModules.read(modulesRoot), persistentMemory, nfs, cpio);
             }
         }
     }
 
-    private static void modules(KernelModules kernel, boolean persistentMemory, CpioWriter cpio) throws IOException {
-        ModuleTable table = ModuleTable.of(kernel, persistentMemory);
+    private static void modules(KernelModules kernel, boolean persistentMemory, NfsRole nfs, CpioWriter cpio)
+            throws IOException {
+        ModuleTable table = ModuleTable.of(kernel, persistentMemory, nfs);
         cpio.folder("modules");
         cpio.file("modules/table", (String.join("\n", table.lines()) + "\n").getBytes(StandardCharsets.UTF_8));
         for (Map.Entry<String, String> module : table.files().entrySet()) {

@@ -68,7 +68,7 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
     private static final int MAX_PATTERN_CHARACTERS = 200;
 
     /** Builds the table from the wanted modules that this kernel has as loadable files. */
-    static ModuleTable of(KernelModules kernel, boolean persistentMemory) throws IOException {
+    static ModuleTable of(KernelModules kernel, boolean persistentMemory, NfsRole nfs) throws IOException {
         Map<String, String> files = new LinkedHashMap<>();
         List<String> lines = new ArrayList<>();
         for (String name : DEVICES) {
@@ -102,6 +102,9 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
             if (kernel.has(name)) {
                 add(kernel, "hotplug-" + name, name, files, lines);
             }
+        }
+        if (nfs != NfsRole.NONE && kernel.has(nfs.module)) {
+            add(kernel, "nfs", nfs.module, files, lines);
         }
         return new ModuleTable(files, lines);
     }

@@ -56,6 +56,11 @@ public record ClusterInterface(
         return new ClusterInterface(joined, List.of(), prefix, List.of(), egress);
     }
 
+    /** Returns the settings without aliases and published ports. */
+    public ClusterInterface withoutService() {
+        return new ClusterInterface(networks, List.of(), prefix, List.of(), egress);
+    }
+
     /** Returns the settings for a bundle, which name no network, alias or port of the cluster that runs it. */
     public ClusterInterface forBundle() {
         return new ClusterInterface(List.of(), List.of(), "", List.of(), egress);

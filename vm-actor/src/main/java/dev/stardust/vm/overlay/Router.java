@@ -77,6 +77,7 @@ final class Router {
         String wanted = plan.subnet() + "," + plan.own().slot();
         if (identity == null && namespace.exists()) {
             Links.attempt(() -> identity = Links.aliases(namespace).get(RouterNames.UPLINK));
+            Links.attempt(() -> namespace.open(Router::configure)); // An older version may have created it.
         }
         if (wanted.equals(identity)) {
             return;
@@ -112,10 +113,11 @@ final class Router {
         for (String scope : List.of("all", "default")) {
             Links.sysctl("ipv6/conf/" + scope + "/disable_ipv6", "1");
             Links.sysctl("ipv4/conf/" + scope + "/accept_local", "1");
-            for (String off : List.of("rp_filter", "send_redirects", "arp_ignore", "arp_filter", "route_localnet")) {
+            for (String off : List.of("rp_filter", "send_redirects", "arp_ignore", "arp_filter")) {
                 Links.sysctl("ipv4/conf/" + scope + "/" + off, "0");
             }
         }
+        Links.sysctl("ipv4/conf/all/route_localnet", "1"); // For the name server's second address.
         Links.sysctl("ipv4/conf/default/proxy_arp", "1");
         Links.sysctl("netfilter/nf_conntrack_tcp_be_liberal", "1");
         return null;

@@ -9,10 +9,13 @@ import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.overlay.RouterPlan.Backend;
 import dev.stardust.vm.overlay.dns.NameServer;
 import dev.stardust.vm.overlay.dns.Zone;
+import dev.stardust.vm.spec.SharedMount;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -33,10 +36,12 @@ final class RouterRules {
     private static final int MAX_RESOLVED = 4096;
 
     private final RouterPlan plan;
+    private final Map<String, NetworkMember> fileServers = new HashMap<>();
     private final NftTable table = new NftTable();
 
     private RouterRules(RouterPlan plan) {
         this.plan = plan;
+        plan.members().stream().filter(NetworkMember::fileServer).forEach(vm -> fileServers.put(vm.vm(), vm));
     }
 
     static NftTable of(RouterPlan plan) {
@@ -70,7 +75,13 @@ final class RouterRules {
         for (NetworkMember vm : plan.members()) {
             vm.settings().networks().forEach(network -> table.elements("set", "net_" + network, "ipv4_addr")
                     .add(vm.addressText()));
+            vm.fileServers().stream().filter(fileServers::containsKey).forEach(server -> clientsOf(server)
+                    .add(vm.addressText()));
         }
+    }
+
+    private Collection<String> clientsOf(String server) {
+        return table.elements("set", "clients_" + server, "ipv4_addr");
     }
 
     private void addBaseChains() {
@@ -84,6 +95,7 @@ final class RouterRules {
                 List.of(
                         dhcp + "ip daddr 255.255.255.255 notrack accept",
                         FROM_VM + "iifname . ip saddr != @sources drop",
+                        FROM_VM + "ip daddr 127.0.0.0/8 ip daddr != " + NameServer.DOCKER_ADDRESS + " drop",
                         "ip daddr " + plan.subnet() + " ip daddr != { " + own + ", " + text(plan.uplinkAddress())
                                 + " } notrack"));
         table.chain(
@@ -98,7 +110,8 @@ final class RouterRules {
                         "iifname \"sdw*\" udp dport " + Tunnel.INNER_PORT + " accept",
                         "ct state established,related accept",
                         dhcp + "accept",
-                        FROM_VM + "ip daddr " + gateway + " " + TCP_OR_UDP + "th dport 53 accept",
+                        FROM_VM + "ip daddr { " + gateway + ", " + NameServer.DOCKER_ADDRESS + " } " + TCP_OR_UDP
+                                + "th dport 53 accept",
                         FROM_VM + "ip daddr " + gateway + " icmp type echo-request accept",
                         FROM_TUNNEL + "ip saddr " + hosts + " udp dport " + NameServer.ECHO_PORT + " accept",
                         FROM_UPLINK + "ct state new meta l4proto tcp reject with tcp reset",
@@ -155,6 +168,15 @@ final class RouterRules {
         String refuse = "counter name \"" + counter(vm.address()) + "\" reject with icmp type admin-prohibited";
         List<String> rules = new ArrayList<>();
         vm.settings().networks().forEach(network -> rules.add("ip daddr @net_" + network + " accept"));
+        vm.fileServers().stream()
+                .map(fileServers::get)
+                .filter(Objects::nonNull)
+                .forEach(server ->
+                        rules.add("ip daddr " + server.addressText() + " tcp dport " + SharedMount.PORT + " accept"));
+        if (vm.fileServer()) {
+            clientsOf(vm.vm());
+            rules.add("ip daddr @clients_" + vm.vm() + " tcp sport " + SharedMount.PORT + " accept");
+        }
         rules.add("oifname \"" + RouterNames.TUNNEL + "\" ip daddr "
                 + plan.subnet().hostRange() + " accept");
         rules.add("ip daddr { " + plan.subnet() + ", 169.254.0.0/16 } " + refuse);

@@ -13,6 +13,7 @@ import dev.stardust.vm.overlay.dns.Zone;
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -49,6 +50,7 @@ final class RouterServices {
             // dnsmasq drops root before it reads its files.
             Files.setPosixFilePermissions(
                     Files.createDirectories(names.directory()), PosixFilePermissions.fromString("rwxr-xr-x"));
+            nameServer(names).filter(RouterServices::isOlder).ifPresent(ProcessHandle::destroyForcibly);
         }
         if (!wanted.equals(zone)) {
             files.writeZone(wanted);
@@ -75,6 +77,17 @@ final class RouterServices {
         }
     }
 
+    /** A name server of an earlier version lacks the second address. The next round replaces it. */
+    private static boolean isOlder(ProcessHandle server) {
+        try {
+            return !Files.readString(
+                            Path.of("/proc", Long.toString(server.pid()), "cmdline"), StandardCharsets.ISO_8859_1)
+                    .contains(NameServer.DOCKER_ADDRESS);
+        } catch (IOException exited) {
+            return false;
+        }
+    }
+
     private Process startNameServer(ClusterSubnet subnet) throws IOException {
         return new ProcessBuilder(
                         "setsid",
@@ -92,7 +105,8 @@ final class RouterServices {
                         names.directory().toString(),
                         names.namespace().name(),
                         text(subnet.gateway()),
-                        System.getProperty("stardust.resolv.conf", "/etc/resolv.conf"))
+                        System.getProperty("stardust.resolv.conf", "/etc/resolv.conf"),
+                        NameServer.DOCKER_ADDRESS)
                 .redirectInput(new File("/dev/null"))
                 .redirectErrorStream(true)
                 .redirectOutput(Redirect.to(files.log().toFile()))

@@ -87,7 +87,8 @@ public record DeploymentSpec(
         boolean spreads = fields.flag("spread", false);
         Update update = Update.read(fields);
         String network = fields.text("network", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
-        FileScope file = new FileScope(name, fields.flag("prefix", false), network, spreads, overrides);
+        FileScope file = new FileScope(
+                name, fields.flag("prefix", false), network, spreads, fields.flag("recreate", false), overrides);
         fields.skipExtensions();
         fields.finish();
         if (groups.isEmpty() && !fields.has("vms")) {
@@ -135,13 +136,16 @@ public record DeploymentSpec(
         if (update != null && update.surge() != null) {
             requireSurgeNames(fields, vms, update.surge(), pathOfName.keySet());
         }
-        if (!order.isOrdered() && (update == null || (update.canary() == null && update.surge() == null))) {
+        List<VmSpec> served = file.servers.addedTo(vms, fields);
+        if (served.size() == vms.size()
+                && !order.isOrdered()
+                && (update == null || (update.canary() == null && update.surge() == null))) {
             // Nodes of older versions can then run the deployment.
             vms.replaceAll(vm -> vm.toBuilder()
                     .rules(vm.rules().toBuilder().startup(null).build())
                     .build());
         }
-        return new DeploymentSpec(name, vms, update, file.prefix);
+        return new DeploymentSpec(name, served.size() == vms.size() ? vms : served, update, file.prefix);
     }
 
     private static void requireSurgeNames(FieldReader file, List<VmSpec> vms, int surge, Set<String> taken) {

@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * The optional devices, mounts and settings of a VM. This record passes from the deployment file to the host as a whole,
@@ -27,6 +28,9 @@ import java.util.Set;
  * @param dedup whether the writes to its disks are deduplicated; null for the default, which depends on its isolation
  * @param durability {@code replicated} if the flushed writes to its own disks are also stored on other hosts; otherwise null
  * @param imageVolumes the durability of the volumes for the image's {@code VOLUME} paths; null if those get no volumes, and once the VM is resolved
+ * @param shares the volumes that it uses together with other VMs
+ * @param fileServer whether it exports its volume to other VMs
+ * @param log the settings of its log; null for the defaults
  */
 public record Extras(
         @JsonAnySetter Map<String, JsonNode> devices,
@@ -37,7 +41,10 @@ public record Extras(
         Hardware hardware,
         Boolean dedup,
         String durability,
-        String imageVolumes) {
+        String imageVolumes,
+        List<SharedMount> shares,
+        boolean fileServer,
+        LogSettings log) {
     /** No optional devices or mounts. */
     public static final Extras NONE = builder().build();
 
@@ -56,7 +63,34 @@ public record Extras(
         // Older versions omit these fields.
         volumes = volumes == null ? List.of() : List.copyOf(volumes);
         folders = folders == null ? List.of() : List.copyOf(folders);
+        shares = shares == null ? List.of() : List.copyOf(shares);
         shape = shape == null ? Shape.DEFAULT : shape;
+    }
+
+    /** Creates a value without shared volumes. */
+    public Extras(
+            Map<String, JsonNode> devices,
+            List<VolumeMount> volumes,
+            List<FolderMount> folders,
+            PersistentMemory persistentMemory,
+            Shape shape,
+            Hardware hardware,
+            Boolean dedup,
+            String durability,
+            String imageVolumes) {
+        this(
+                devices,
+                volumes,
+                folders,
+                persistentMemory,
+                shape,
+                hardware,
+                dedup,
+                durability,
+                imageVolumes,
+                null,
+                false,
+                null);
     }
 
     /** Creates a value without persistent memory. */
@@ -70,9 +104,9 @@ public record Extras(
     }
 
     /** Reads these fields of a VM in a deployment file. Errors are recorded in the reader. */
-    static Extras read(FieldReader in, int cpus, int memoryMib, String prefix) {
+    static Extras read(FieldReader in, int cpus, int memoryMib, FileScope file) {
         Map<String, JsonNode> devices = readDevices(in);
-        VolumeFields mounts = VolumeFields.read(in, prefix);
+        VolumeFields mounts = VolumeFields.read(in, file);
         PersistentMemory persistent = PersistentMemoryFields.read(
                 in, memoryMib, devices.get("balloon").asBoolean());
         boolean dedup = in.flag("dedup", true);
@@ -82,6 +116,8 @@ public record Extras(
                 .devices(devices)
                 .volumes(mounts.volumes())
                 .folders(mounts.folders())
+                .shares(mounts.shares())
+                .log(LogSettings.read(in))
                 .persistentMemory(persistent)
                 .dedup(in.has("dedup") ? dedup : null)
                 .durability(replicated ? REPLICATED : null)
@@ -133,12 +169,36 @@ public record Extras(
         if (imageVolumes != null) {
             all.put("imageVolumes", imageVolumes);
         }
+        if (!shares.isEmpty()) {
+            all.put("shares", shares);
+        }
+        if (log != null) {
+            all.put("log", log);
+        }
+        if (fileServer) {
+            all.put("fileServer", true);
+        }
         return all;
     }
 
     /** Whether the VM mounts any volume or host directory. */
     public boolean mounts() {
-        return !volumes.isEmpty() || !folders.isEmpty();
+        return !volumes.isEmpty() || !folders.isEmpty() || !shares.isEmpty();
+    }
+
+    /** Returns the mount points of all volumes and host directories. Internal: not part of the supported API. */
+    public List<String> mountPoints() {
+        return Stream.of(
+                        volumes.stream().map(VolumeMount::path),
+                        folders.stream().map(FolderMount::path),
+                        shares.stream().map(SharedMount::path))
+                .flatMap(paths -> paths)
+                .toList();
+    }
+
+    /** Whether the VM mounts or serves a shared volume. Internal: not part of the supported API. */
+    public boolean usesNfs() {
+        return fileServer || !shares.isEmpty();
     }
 
     /** Whether the VM's own disks are replicated. */
@@ -234,7 +294,10 @@ public record Extras(
                 .hardware(hardware)
                 .dedup(dedup)
                 .durability(durability)
-                .imageVolumes(imageVolumes);
+                .imageVolumes(imageVolumes)
+                .shares(shares)
+                .fileServer(fileServer)
+                .log(log);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -248,6 +311,9 @@ public record Extras(
         private Boolean dedup;
         private String durability;
         private String imageVolumes;
+        private List<SharedMount> shares;
+        private boolean fileServer;
+        private LogSettings log;
 
         private Builder() {}
 
@@ -296,9 +362,35 @@ public record Extras(
             return this;
         }
 
+        Builder shares(List<SharedMount> value) {
+            shares = value;
+            return this;
+        }
+
+        Builder log(LogSettings value) {
+            log = value;
+            return this;
+        }
+
+        Builder fileServer(boolean value) {
+            fileServer = value;
+            return this;
+        }
+
         public Extras build() {
             return new Extras(
-                    devices, volumes, folders, persistentMemory, shape, hardware, dedup, durability, imageVolumes);
+                    devices,
+                    volumes,
+                    folders,
+                    persistentMemory,
+                    shape,
+                    hardware,
+                    dedup,
+                    durability,
+                    imageVolumes,
+                    shares,
+                    fileServer,
+                    log);
         }
     }
 }

@@ -22,13 +22,25 @@ final class FileScope {
     /** The spread group of VMs that set none, or null. */
     final String spread;
 
+    /** The default of each VM's {@code recreate}. */
+    final boolean recreate;
+
+    final FileServers servers = new FileServers();
+
     private final Map<Integer, Integer> portOverrides;
     private final Set<Integer> unusedOverrides;
     private final Map<String, Publisher> publishers = new HashMap<>();
 
     private record Publisher(String path, boolean clusterWide) {}
 
-    FileScope(String deployment, boolean prefixed, String network, boolean spreads, DeployOverrides overrides) {
+    FileScope(
+            String deployment,
+            boolean prefixed,
+            String network,
+            boolean spreads,
+            boolean recreate,
+            DeployOverrides overrides) {
+        this.recreate = recreate;
         this.deployment = deployment;
         this.prefix = prefixed ? deployment + "-" : "";
         this.network = network;

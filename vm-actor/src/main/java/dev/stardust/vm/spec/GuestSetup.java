@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 import java.util.Map;
 
@@ -14,6 +15,8 @@ import java.util.Map;
  * @param readOnly whether the root file system is read-only
  * @param stopSignal the signal that stops the command
  * @param stopTimeoutS seconds that the command may take to exit
+ * @param ulimits the resource limits of commands, by name
+ * @param sysctls kernel settings, by name
  */
 public record GuestSetup(
         String hostname,
@@ -22,7 +25,9 @@ public record GuestSetup(
         Map<String, String> tmpfs,
         Boolean readOnly,
         Integer stopSignal,
-        Integer stopTimeoutS) {
+        Integer stopTimeoutS,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Map<String, ResourceLimit> ulimits,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Map<String, String> sysctls) {
     /** Keeps all of the image's settings. */
     public static final GuestSetup NONE = new GuestSetup(null, null, null, null, null, null, null);
 
@@ -30,6 +35,23 @@ public record GuestSetup(
     public static final int STOP_TIMEOUT_S = 10;
 
     private static final int SIGTERM = 15;
+
+    /** Creates settings without resource limits and sysctls. */
+    public GuestSetup(
+            String hostname,
+            Map<String, String> hosts,
+            List<String> dns,
+            Map<String, String> tmpfs,
+            Boolean readOnly,
+            Integer stopSignal,
+            Integer stopTimeoutS) {
+        this(hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, null, null);
+    }
+
+    /** Whether a container has its own value of a sysctl, and can set it. Internal: not part of the supported API. */
+    public static boolean isOfContainer(String sysctl) {
+        return sysctl.matches("net[./].*");
+    }
 
     /** Returns the settings of an image that declares a stop signal, or null if {@code signal} is null. */
     public static GuestSetup stoppedBy(Integer signal) {
@@ -48,12 +70,14 @@ public record GuestSetup(
                 setup.tmpfs,
                 setup.readOnly,
                 setup.stopSignal == null ? image.stopSignal : setup.stopSignal,
-                setup.stopTimeoutS);
+                setup.stopTimeoutS,
+                setup.ulimits,
+                setup.sysctls);
     }
 
     /** Whether the guest agent must apply any setting before it starts the command. */
     public boolean asksAgent() {
-        return hosts != null || dns != null || tmpfs != null || readOnly != null;
+        return hosts != null || dns != null || tmpfs != null || readOnly != null || ulimits != null || sysctls != null;
     }
 
     /** Returns the stop signal, SIGTERM by default. */

@@ -66,8 +66,7 @@ public final class ImageDeclarations {
         paths.removeIf(path -> !VolumeMount.wrongPath(path).isEmpty()
                 || (path + "/").startsWith("/var/run/")
                 || vm.workload().guest().hides(path));
-        vm.extras().volumes().forEach(volume -> paths.remove(volume.path()));
-        vm.extras().folders().forEach(folder -> paths.remove(folder.path()));
+        vm.extras().mountPoints().forEach(paths::remove);
         vm.workload().secretUses().stream()
                 .filter(use -> use.file() != null)
                 .forEach(use -> paths.remove(use.file().path()));
@@ -75,7 +74,7 @@ public final class ImageDeclarations {
         Boolean replicated = Extras.REPLICATED.equals(vm.extras().imageVolumes()) ? true : null;
         paths.forEach(path -> all.add(new VolumeMount(
                 VolumeMount.nameFor(vm.name(), path), path, false, 0, null, null, replicated, null, true)));
-        if (all.size() + vm.extras().folders().size() > VmLimits.MAX_MOUNTS) {
+        if (paths.size() + vm.extras().mountPoints().size() > VmLimits.MAX_MOUNTS) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "VM " + vm.name() + " would have more than " + VmLimits.MAX_MOUNTS

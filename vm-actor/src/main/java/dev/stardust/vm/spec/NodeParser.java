@@ -36,7 +36,7 @@ public final class NodeParser {
     }
 
     /** Throws only {@link SpecException}. */
-    static Node parse(String file, String text) {
+    public static Node parse(String file, String text) {
         return parse(file, text, false);
     }
 

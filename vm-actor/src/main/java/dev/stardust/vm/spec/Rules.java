@@ -27,6 +27,8 @@ import java.util.regex.Pattern;
  * @param freshDisk true if a deploy resets the VM's disks when their image has changed, otherwise null
  * @param pruneReplicas true if a deploy stops the VMs that the entry's count no longer includes, otherwise null
  * @param minCopies 1 if the VM's replicated disks and volumes may continue on a single copy, otherwise null
+ * @param recreate true if a deploy resets the VM's disks whenever it restarts the VM for a change, otherwise null
+ * @param schedule when the VM runs as a job, or null
  */
 public record Rules(
         Restart restart,
@@ -43,7 +45,9 @@ public record Rules(
         @JsonInclude(JsonInclude.Include.NON_NULL) Startup startup,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean freshDisk,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean recreate,
+        @JsonInclude(JsonInclude.Include.NON_NULL) JobSchedule schedule) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE = builder().build();
 
@@ -95,7 +99,9 @@ public record Rules(
             Map<String, String> prefer,
             String with,
             boolean apart) {
-        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null, null);
+        this(
+                restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null, null,
+                null, null);
     }
 
     /** Whether the VM has that role in its deployment. Internal: not part of the supported API. */
@@ -109,7 +115,7 @@ public record Rules(
     }
 
     /** Reads a VM's rules. Errors are recorded in the reader. */
-    static Rules read(FieldReader vm) {
+    static Rules read(FieldReader vm, boolean recreates) {
         List<String> restart =
                 List.of(vm.text("restart", "never", RESTART, "never, always, unless-stopped or on-failure[:N]")
                         .split(":", -1));
@@ -145,6 +151,8 @@ public record Rules(
                 .freshDisk(vm.flag("freshDisk", false) ? true : null)
                 .pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
                 .minCopies(vm.wholeNumber("minCopies", 2, 1, 2) == 1 ? 1 : null)
+                .recreate(vm.flag("recreate", recreates) ? true : null)
+                .schedule(JobSchedule.read(vm))
                 .build();
         place.finish();
         return rules;
@@ -175,6 +183,8 @@ public record Rules(
                 .startup(own.startup)
                 .freshDisk(own.freshDisk)
                 .pruneReplicas(own.pruneReplicas)
+                .recreate(own.recreate)
+                .schedule(own.schedule)
                 .minCopies(source.apply("minCopies").minCopies)
                 .build();
     }
@@ -210,7 +220,9 @@ public record Rules(
                 .startup(startup)
                 .freshDisk(freshDisk)
                 .pruneReplicas(pruneReplicas)
-                .minCopies(minCopies);
+                .minCopies(minCopies)
+                .recreate(recreate)
+                .schedule(schedule);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -230,6 +242,8 @@ public record Rules(
         private Boolean freshDisk;
         private Boolean pruneReplicas;
         private Integer minCopies;
+        private Boolean recreate;
+        private JobSchedule schedule;
 
         private Builder() {}
 
@@ -308,6 +322,16 @@ public record Rules(
             return this;
         }
 
+        Builder recreate(Boolean value) {
+            recreate = value;
+            return this;
+        }
+
+        Builder schedule(JobSchedule value) {
+            schedule = value;
+            return this;
+        }
+
         public Rules build() {
             return new Rules(
                     restart,
@@ -324,7 +348,9 @@ public record Rules(
                     startup,
                     freshDisk,
                     pruneReplicas,
-                    minCopies);
+                    minCopies,
+                    recreate,
+                    schedule);
         }
     }
 }

@@ -112,4 +112,10 @@ final class SecretFields {
             file.finish();
         }
     }
+
+    /** Reads the secret of {@code envFrom}. */
+    void readVariables(FieldReader from) {
+        uses.add(SecretUse.of(from.requiredText("secret", SecretUse.REFERENCE, REFERENCE_RULE), null, null)
+                .ofVariables());
+    }
 }

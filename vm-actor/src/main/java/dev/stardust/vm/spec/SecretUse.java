@@ -11,9 +11,13 @@ import java.util.regex.Pattern;
  * @param version the version of its value; null until the VM is resolved, unless the deployment file names one
  * @param name the name of the file in {@code /run/secrets}, or null
  * @param file where and how it is mounted in the guest, or null
+ * @param variables true if the value lists variables as NAME=VALUE, otherwise null
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
-public record SecretUse(String secret, String version, String name, GuestFile file) {
+public record SecretUse(String secret, String version, String name, GuestFile file, Boolean variables) {
+    /** The placeholder of a variable whose value is in the secret that lists {@link #variables}. */
+    public static final String FROM_VARIABLES = "{envFrom}";
+
     public static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9._-]{0,127}");
     public static final String NAME_RULE = "1 to 128 letters, digits, '.', '_' or '-'";
     public static final int VERSION_DIGITS = 12;
@@ -27,13 +31,21 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
     public record GuestFile(String path, int mode, int uid, int gid) {}
 
     /** Parses a match of {@link #REFERENCE}. */
+    public SecretUse(String secret, String version, String name, GuestFile file) {
+        this(secret, version, name, file, null);
+    }
+
+    SecretUse ofVariables() {
+        return new SecretUse(secret, version, null, null, true);
+    }
+
     static SecretUse of(String reference, String name, GuestFile file) {
         String[] parts = reference.split("@", 2);
         return new SecretUse(parts[0], parts.length == 1 ? null : parts[1], name, file);
     }
 
     public SecretUse at(String otherVersion) {
-        return new SecretUse(secret, otherVersion, name, file);
+        return new SecretUse(secret, otherVersion, name, file, variables);
     }
 
     /** Returns the name with the version. */

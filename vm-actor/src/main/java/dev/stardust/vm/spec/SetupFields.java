@@ -3,6 +3,7 @@ package dev.stardust.vm.spec;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /** Parses the deployment file fields that make up a {@link GuestSetup}. */
@@ -18,6 +19,10 @@ final class SetupFields {
     private static final Pattern HOST_ADDRESS = Pattern.compile("host-gateway|" + SERVER.pattern());
     private static final Pattern FOLDER = Pattern.compile("/[^\\x00:]{1,1000}(:[\\x21-\\x7e]{1,1000})?");
     private static final Pattern SIGNAL = Pattern.compile("[A-Za-z0-9+-]{1,12}");
+
+    private static final int MAX_SYSCTLS = 64;
+    private static final Pattern SYSCTL = Pattern.compile("(?=.{1,120}$)[a-z]+([./][A-Za-z0-9_-]+)+");
+    private static final Pattern SYSCTL_VALUE = Pattern.compile("[\\x20-\\x7e\\t]{0,120}");
 
     private SetupFields() {}
 
@@ -45,6 +50,12 @@ final class SetupFields {
             in.error("stopSignal", "expected a signal like SIGQUIT or 3, got '" + signal + "'");
         }
         int timeoutS = in.wholeNumber("stopTimeoutS", NOT_GIVEN, 0, MAX_STOP_S);
+        Map<String, String> sysctls = new TreeMap<>(in.texts(
+                "sysctls",
+                MAX_SYSCTLS,
+                SYSCTL,
+                SYSCTL_VALUE,
+                "expected a kernel setting like 'net.core.somaxconn: 1024'"));
         GuestSetup setup = new GuestSetup(
                 hostname,
                 hosts.isEmpty() ? null : hosts,
@@ -52,7 +63,28 @@ final class SetupFields {
                 tmpfs.isEmpty() ? null : tmpfs,
                 readOnly ? Boolean.TRUE : null,
                 number,
-                timeoutS == NOT_GIVEN ? null : Integer.valueOf(timeoutS));
+                timeoutS == NOT_GIVEN ? null : Integer.valueOf(timeoutS),
+                limits(in),
+                sysctls.isEmpty() ? null : sysctls);
         return setup.equals(GuestSetup.NONE) ? null : setup;
+    }
+
+    private static Map<String, ResourceLimit> limits(FieldReader in) {
+        Map<String, ResourceLimit> limits = new TreeMap<>();
+        in.texts(
+                        "ulimits",
+                        ResourceLimit.NAMES.size(),
+                        ResourceLimit.NAME,
+                        ResourceLimit.VALUE,
+                        "expected a limit like 'nofile: 65536', 'nofile: 1024:65536' or 'memlock: -1', for one of "
+                                + String.join(", ", ResourceLimit.NAMES))
+                .forEach((name, text) -> {
+                    ResourceLimit limit = ResourceLimit.parse(text);
+                    if (Long.compareUnsigned(limit.soft(), limit.hard()) > 0) {
+                        in.error("ulimits", "the soft limit of " + name + " exceeds its hard limit");
+                    }
+                    limits.put(name, limit);
+                });
+        return limits.isEmpty() ? null : limits;
     }
 }

@@ -75,11 +75,11 @@ public final class StartOrder {
         return vm == null ? 0 : stages.getOrDefault(vm.entry(), 0);
     }
 
-    /** Returns the state that a deploy must wait for; empty if the VM is no job and nothing depends on it. */
+    /** Returns the state that a deploy must wait for; empty if nothing depends on the VM, unless it is a job without a schedule. */
     public Optional<Startup.Condition> awaited(Rules vm) {
         return Optional.ofNullable(vm.startup())
                 .filter(startup -> entries.containsKey(startup.entry()))
-                .map(startup -> startup.role() == Startup.Role.JOB
+                .map(startup -> startup.role() == Startup.Role.JOB && vm.schedule() == null
                         ? Startup.Condition.COMPLETED
                         : awaited.get(startup.entry()));
     }

@@ -74,8 +74,15 @@ final class VmFields {
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, file, name);
-        Extras extras = Extras.read(in, cpus.count(), memoryMib, file.prefix);
-        Rules rules = placed(Rules.read(in), file.prefix, in.has("count") ? networks : List.of());
+        Extras extras = Extras.read(in, cpus.count(), memoryMib, file);
+        if (!extras.shares().isEmpty() && networks.isEmpty()) {
+            networks = List.of(FileServers.ISOLATED);
+        } else if (!extras.shares().isEmpty() && networks.get(0).cluster() == null) {
+            in.error(
+                    "volumes",
+                    "a VM with a shared volume cannot have only NAT or a bridge: add 'network: NAME' to the file");
+        }
+        Rules rules = placed(Rules.read(in, file.recreate), file.prefix, in.has("count") ? networks : List.of());
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
         var labels = in.texts(
@@ -87,7 +94,15 @@ final class VmFields {
                         + " value of at most 255 characters");
         String spread = in.flag("spread", false) || rules.apart() ? file.deployment + "/" + name : file.spread;
         Hypervisor hypervisor = RuntimeFields.read(in);
+        if (!extras.shares().isEmpty() && hypervisor == Hypervisor.CONTAINER) {
+            in.error("volumes", "a container cannot mount a shared volume: run it as a VM");
+        }
         Workload workload = WorkloadFields.read(in);
+        if (hypervisor == Hypervisor.CONTAINER
+                && workload.guest().sysctls() != null
+                && !workload.guest().sysctls().keySet().stream().allMatch(GuestSetup::isOfContainer)) {
+            in.error("sysctls", "a container can set only net.*: set the others on its hosts, or run it as a VM");
+        }
         requireNoneHidden(in, extras, workload);
         rules = rules.toBuilder().startup(Startup.read(in, name, rules)).build();
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
@@ -195,9 +210,7 @@ final class VmFields {
                                                 + " would hide the persistent memory: remove it, since /run is in memory already"));
             }
 
-            Stream.concat(
-                            extras.volumes().stream().map(VolumeMount::path),
-                            extras.folders().stream().map(FolderMount::path))
+            extras.mountPoints().stream()
                     .filter(guest::hides)
                     .forEach(path ->
                             in.error("tmpfs", "this tmpfs would hide the volume or host directory mounted at " + path));

@@ -13,7 +13,7 @@ public final class VmLimits {
     public static final int MAX_NETWORKS = 4;
 
     /** The limit for volumes and host directories together. */
-    public static final int MAX_MOUNTS = 8;
+    public static final int MAX_MOUNTS = 16;
 
     private VmLimits() {}
 

@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * The desired configuration of one VM, as the user wrote it. Image and base names are not resolved yet.
@@ -63,6 +64,59 @@ public record VmSpec(
     /** Returns a copy with another workload. Internal: not part of the supported API. */
     public VmSpec with(Workload other) {
         return toBuilder().workload(other).build();
+    }
+
+    /**
+     * Returns a VM with these settings that runs once beside this one. It takes no traffic, and has no policies and no state of its
+     * own. Internal: not part of the supported API.
+     *
+     * @param changes the command, variables, user and working directory that replace this VM's
+     */
+    public VmSpec oneOff(String other, Workload changes, List<VolumeMount> volumes) {
+        Map<String, String> variables = new LinkedHashMap<>(workload.variables());
+        variables.putAll(changes.variables());
+        Workload.Builder next = workload.toBuilder()
+                .variables(variables)
+                .stored(Stream.concat(workload.secretUses().stream(), changes.secretUses().stream())
+                        .distinct()
+                        .toList())
+                .user(changes.user() == null ? workload.user() : changes.user())
+                .folder(changes.folder() == null ? workload.folder() : changes.folder())
+                .terminal(changes.terminal())
+                .input(changes.input())
+                .health(null);
+        if (!changes.command().isEmpty()) {
+            next.command(changes.command()).args(changes.args());
+        } else if (changes.args() != null) {
+            // Without a separate entry point, the service's command is the program that the arguments replace.
+            next.command(workload.args() == null ? List.of() : workload.command())
+                    .args(changes.args());
+        }
+        return toBuilder()
+                .name(other)
+                .workload(next.build())
+                .networks(networks.stream()
+                        .map(network -> new Network(
+                                network.bridge,
+                                null,
+                                network.mtu,
+                                network.limitMbits,
+                                List.of(),
+                                network.cluster == null ? null : network.cluster.withoutService()))
+                        .toList())
+                .extras(extras.toBuilder()
+                        .volumes(volumes)
+                        .imageVolumes(null)
+                        .durability(null)
+                        .persistentMemory(null)
+                        .build())
+                .spread(null)
+                .snapshots(null)
+                .rules(Rules.builder()
+                        .require(rules.require())
+                        .minCopies(rules.minCopies())
+                        .build())
+                .build();
     }
 
     /** Creates a spec as Stardust 0.3 did, whose replica group follows from its name. */

@@ -11,15 +11,17 @@ import java.util.regex.Pattern;
  *
  * @param volumes named volumes
  * @param folders host directories
+ * @param shares volumes that several VMs use at once
  */
-record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
+record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<SharedMount> shares) {
+    private static final Pattern SUBPATH = Pattern.compile("(?!(.*/)?\\.{0,2}(/|$))[^\\p{Cntrl}]{1,1024}");
 
     static final Pattern DURABILITY = Pattern.compile("local|replicated");
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
     /** Reads the field. Errors are recorded in the reader. */
-    static VolumeFields read(FieldReader in, String prefix) {
-        VolumeFields all = new VolumeFields(new ArrayList<>(), new ArrayList<>());
+    static VolumeFields read(FieldReader in, FileScope file) {
+        VolumeFields all = new VolumeFields(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         Set<String> names = new HashSet<>();
         Set<String> paths = new HashSet<>();
         List<Node> nodes = in.list("volumes", VmLimits.MAX_MOUNTS);
@@ -31,12 +33,23 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 path = folder.path();
                 all.folders.add(folder);
             } else {
-                VolumeMount volume = volume(fields, prefix);
+                boolean shared = fields.flag("shared", false);
+                String subpath =
+                        fields.text("subpath", null, SUBPATH, "a relative path without '.', '..' or double slashes");
+                VolumeMount volume = volume(fields, file.prefix, shared);
                 path = volume.path();
-                if (!names.add(volume.name()) && !volume.name().isEmpty()) {
-                    fields.error("name", "this VM already mounts volume " + volume.name());
+                if (shared) {
+                    all.shares.add(file.servers.add(fields, volume, subpath));
+                } else {
+                    if (subpath != null) {
+                        fields.error("subpath", "only a shared volume can be mounted in part: add 'shared: true'");
+                    }
+                    if (!names.add(volume.name()) && !volume.name().isEmpty()) {
+                        fields.error("name", "this VM already mounts volume " + volume.name());
+                    }
+                    file.servers.addUnshared(fields, volume);
+                    all.volumes.add(volume);
                 }
-                all.volumes.add(volume);
             }
             if (!paths.add(path) && !path.isEmpty()) {
                 fields.error("path", "another volume is already mounted at " + path);
@@ -56,7 +69,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
         return mount;
     }
 
-    private static VolumeMount volume(FieldReader fields, String prefix) {
+    private static VolumeMount volume(FieldReader fields, String prefix, boolean shared) {
         String name = fields.requiredText("name", ANY, "a volume name");
         note(fields, "name", name.isEmpty() ? "" : VolumeMount.wrongName(name));
         if (fields.flag("prefix", true) && VolumeMount.wrongName(name).isEmpty()) {
@@ -65,8 +78,12 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 fields.error("name", "with the prefix, " + name + " is invalid: " + VolumeMount.wrongName(name));
             }
         }
-        boolean replicated = fields.text("durability", "local", DURABILITY, "local or replicated")
+        boolean replicated = fields.text(
+                        "durability", shared ? "replicated" : "local", DURABILITY, "local or replicated")
                 .equals("replicated");
+        if (shared && !replicated) {
+            fields.error("durability", "a shared volume is always replicated: remove 'durability'");
+        }
         VolumeMount volume = new VolumeMount(
                 name,
                 path(fields),
@@ -80,11 +97,11 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
         if (volume.populate() != null && volume.readOnly()) {
             fields.error("populate", "does not apply to a read-only mount: remove 'populate' or 'readOnly'");
         }
-        if (volume.dedup() != null && volume.readOnly()) {
+        if (volume.dedup() != null && volume.readOnly() && !shared) {
             fields.error(
                     "dedup", "does not apply to a read-only mount: set 'dedup' on the VM that writes to the volume");
         }
-        if (replicated && volume.readOnly()) {
+        if (replicated && volume.readOnly() && !shared) {
             fields.error(
                     "durability",
                     "does not apply to a read-only mount: set 'durability' on the VM that writes to the volume");

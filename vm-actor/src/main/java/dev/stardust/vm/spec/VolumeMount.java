@@ -187,7 +187,8 @@ public record VolumeMount(
         return shortened(vm + "." + plain + (ambiguous ? "-" + Sha256.of(path).substring(0, SHORT_DIGITS) : ""));
     }
 
-    VolumeMount named(String other) {
+    /** Returns the same mount of another volume. Internal: not part of the supported API. */
+    public VolumeMount named(String other) {
         return new VolumeMount(other, path, readOnly, sizeMib, content, was, replicated, dedup, populate);
     }
 

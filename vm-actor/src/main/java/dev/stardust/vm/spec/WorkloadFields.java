@@ -1,7 +1,9 @@
 package dev.stardust.vm.spec;
 
 import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -10,7 +12,7 @@ import java.util.stream.Stream;
  */
 final class WorkloadFields {
     private static final int MAX_ARGUMENTS = 256;
-    private static final int MAX_VARIABLES = 256;
+    private static final int MAX_VARIABLES = 1_024;
     private static final int MAX_TEXT = 4096;
     private static final int MAX_COMMAND_BYTES = 64 << 10;
     static final int MAX_SECONDS = 3600;
@@ -37,8 +39,7 @@ final class WorkloadFields {
         Stream.of("command", "env", ARGUMENTS).forEach(field -> secrets.replaceIn(in, field));
         Workload.Builder workload = Workload.builder()
                 .command(texts(in, "command"))
-                .variables(in.texts(
-                        "env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"))
+                .variables(variables(in, secrets))
                 .folder(in.text("workdir", null, PATH, "an absolute path in the guest"))
                 .user(in.text("user", null, USER, "a user name or id in the guest"))
                 .secrets(secrets.readSecrets(in))
@@ -51,6 +52,26 @@ final class WorkloadFields {
         Workload read = workload.stored(secrets.uses()).build();
         requireFits(in, read);
         return read;
+    }
+
+    private static Map<String, String> variables(FieldReader in, SecretFields secrets) {
+        Map<String, String> all = new LinkedHashMap<>(
+                in.texts("env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"));
+        Node node = in.map("envFrom");
+        if (node != null) {
+            FieldReader from = new FieldReader(in.errors(), in.path("envFrom"), node);
+            secrets.readVariables(from);
+            from.texts("names", MAX_VARIABLES, VARIABLE, "the name of a variable")
+                    .forEach(name -> all.putIfAbsent(name, SecretUse.FROM_VARIABLES));
+            if (!from.has("names")) {
+                from.error("names", "missing required field: expected the variables to take from the secret");
+            }
+            from.finish();
+        }
+        if (all.size() > MAX_VARIABLES) {
+            in.error("env", "expected at most " + MAX_VARIABLES + " variables, got " + all.size());
+        }
+        return all;
     }
 
     /** The image and the secrets may add more, which is known only when the command starts. */

@@ -13,6 +13,7 @@ import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.IsoVolume;
+import dev.stardust.vm.initramfs.NfsRole;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.StoredBootFile;
@@ -116,7 +117,9 @@ final class BootFiles {
     private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
         boolean needsPmem = spec.extras().persistentMemory() != null || DaxWindows.sizeBytes(spec) > 0;
-        Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, spec.hasSecureBoot());
+        NfsRole nfs =
+                spec.extras().fileServer() ? NfsRole.SERVER : spec.extras().usesNfs() ? NfsRole.CLIENT : NfsRole.NONE;
+        Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, nfs, spec.hasSecureBoot());
         if (inMemory) {
             inUse.put(spec.name(), List.of(kernel, initrd));
             linuxFiles.evict(
@@ -130,7 +133,7 @@ final class BootFiles {
     synchronized void copy(KernelEntry kernel, Path directory) throws IOException {
         ImageLinux linux = new ImageLinux(kernel.image(), null, kernel.modules(), null, null, null, "");
         Files.copy(linuxFiles.kernel(linux, false), directory.resolve("kernel"));
-        Files.copy(linuxFiles.initrd(linux, false, false), directory.resolve("initrd"));
+        Files.copy(linuxFiles.initrd(linux, false, NfsRole.NONE, false), directory.resolve("initrd"));
     }
 
     /** A guest without enough memory to unpack its kernel and initrd would panic after a few seconds. */

@@ -7,6 +7,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.initramfs.NfsRole;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.InputStream;
@@ -59,15 +60,17 @@ final class LinuxFiles {
     }
 
     /** Returns the initrd, with the guest agent added. */
-    Path initrd(ImageLinux linux, boolean persistentMemory, boolean verified) throws IOException {
+    Path initrd(ImageLinux linux, boolean persistentMemory, NfsRole nfs, boolean verified) throws IOException {
         return file(
-                initrdName(linux) + (persistentMemory && linux.initrd() == null ? "-persistent" : ""),
+                initrdName(linux)
+                        + (persistentMemory && linux.initrd() == null ? "-persistent" : "")
+                        + (nfs == NfsRole.NONE || linux.initrd() != null ? "" : "-nfs-" + nfs.ordinal()),
                 verified,
                 target -> {
                     if (linux.initrd() != null) {
                         withAgent(linux, target);
                     } else {
-                        own(linux, persistentMemory, target);
+                        own(linux, persistentMemory, nfs, target);
                     }
                 });
     }
@@ -132,7 +135,7 @@ final class LinuxFiles {
         }
     }
 
-    private void own(ImageLinux linux, boolean persistentMemory, Path target) throws IOException {
+    private void own(ImageLinux linux, boolean persistentMemory, NfsRole nfs, Path target) throws IOException {
         if (linux.modules() == null) {
             Initramfs.own(null, target);
             return;
@@ -141,7 +144,7 @@ final class LinuxFiles {
         try {
             Path tar = Files.createDirectories(work).resolve("tar");
             ManifestFiles.copy(chunks, ChunkId.ofHex(linux.modules().manifest()), tar);
-            Initramfs.own(unpack(tar, work), persistentMemory, target);
+            Initramfs.own(unpack(tar, work), persistentMemory, nfs, target);
         } finally {
             FileTree.delete(work);
         }

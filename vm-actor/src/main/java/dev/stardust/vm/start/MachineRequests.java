@@ -3,6 +3,7 @@ package dev.stardust.vm.start;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.platform.SerialLog;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
@@ -17,6 +18,7 @@ import dev.stardust.vm.memory.Ksm;
 import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.spec.LogSettings;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.DiskFiles;
@@ -29,6 +31,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
@@ -103,6 +106,11 @@ public final class MachineRequests {
         requireSupported(vm.spec(), source);
         Path folder = directories.of(vm.name());
         Path log = directories.serialLog(vm.name());
+        SerialLog.setLimit(
+                Files.createDirectories(log.getParent()).resolve(log.getFileName()),
+                Objects.requireNonNullElse(vm.spec().extras().log(), LogSettings.DEFAULT)
+                                .sizeMib()
+                        << 20);
         logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
         Preparation machine = new Preparation(
                 vm.spec(),

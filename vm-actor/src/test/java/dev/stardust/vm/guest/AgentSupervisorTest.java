@@ -15,12 +15,14 @@ import dev.stardust.vm.spec.HealthCheck;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.LongPredicate;
 import org.junit.jupiter.api.Test;
 
 class AgentSupervisorTest {
     private static final int EBUSY = 16;
-    private static final Step READY = new Report(new GuestStatus(true, ""));
-    private static final Step AWAY = new Report(new GuestStatus(false, ""));
+    private static final Step READY = new Report(new GuestStatus(true, "", false, ""));
+    private static final Step STARTED = new Report(new GuestStatus(true, "", true, ""));
+    private static final Step AWAY = new Report(new GuestStatus(false, "", false, ""));
 
     private long nowMs = 1_000;
 
@@ -56,7 +58,7 @@ class AgentSupervisorTest {
     void guestWithoutCommandBecomesReadyAndGetsTime() {
         AgentSupervisor care = new AgentSupervisor(false, false, false, null);
         assertEquals(List.of(Do.CONNECT), care.begin());
-        assertEquals(List.of(Do.SET_TIME, READY), connect(care, nowMs));
+        assertEquals(List.of(Do.SET_TIME, READY, STARTED), connect(care, nowMs));
     }
 
     @Test
@@ -95,7 +97,7 @@ class AgentSupervisorTest {
             lastDelay = nowMs - before;
         }
         assertEquals(3_000, lastDelay);
-        assertEquals(List.of(Do.SET_TIME, READY), connect(care, nowMs));
+        assertEquals(List.of(Do.SET_TIME, READY, STARTED), connect(care, nowMs));
     }
 
     @Test
@@ -113,7 +115,7 @@ class AgentSupervisorTest {
         care.begin();
         assertEquals(List.of(Do.SET_TIME, READY, Do.ASK_WORKLOAD), connect(care, nowMs));
         assertEquals(List.of(Do.START_WORKLOAD), care.workloadStatus(status(State.NONE, 0), nowMs));
-        assertEquals(List.of(Do.FOLLOW), care.workloadRuns(nowMs));
+        assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadRuns(nowMs));
         assertEquals(List.of(new Exit("the command exited with code 7", 7, 0)), care.exited(new ExitStatus(7, 0)));
         assertEquals(List.of(), care.exited(new ExitStatus(7, 0)), "told once");
     }
@@ -123,7 +125,7 @@ class AgentSupervisorTest {
         AgentSupervisor care = new AgentSupervisor(false, false, true, null);
         care.begin();
         connect(care, nowMs);
-        assertEquals(List.of(Do.FOLLOW), care.workloadStatus(status(State.RUNNING, 0), nowMs));
+        assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadStatus(status(State.RUNNING, 0), nowMs));
         assertEquals(List.of(AWAY), care.lost(nowMs));
         assertEquals(List.of(Do.CONNECT), sleep(care));
         connect(care, nowMs);
@@ -141,7 +143,7 @@ class AgentSupervisorTest {
         care.begin();
         connect(care, nowMs);
         care.workloadStatus(status(State.NONE, 0), nowMs);
-        assertEquals(List.of(Do.FOLLOW), care.workloadNotStarted("busy", EBUSY, nowMs));
+        assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadNotStarted("busy", EBUSY, nowMs));
     }
 
     @Test
@@ -166,12 +168,13 @@ class AgentSupervisorTest {
         assertEquals(List.of(), care.pong(nowMs));
         assertEquals(List.of(Do.PING), sleep(care));
         assertEquals(List.of(Do.CLOSE), sleep(care));
-        assertEquals(List.of(AWAY), care.lost(nowMs));
+        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), care.lost(nowMs));
         assertEquals(List.of(Do.CONNECT), sleep(care));
     }
 
     private static Step healthIs(String health) {
-        return new Report(new GuestStatus(true, health));
+        return new Report(
+                new GuestStatus(true, health, true, health.equals("unhealthy") ? "it did not finish within 5 s" : ""));
     }
 
     /** Answers pings until the next health check is due. */
@@ -191,23 +194,23 @@ class AgentSupervisorTest {
     void becomesUnhealthyOnlyAfterRepeatedFailures() {
         AgentSupervisor care = new AgentSupervisor(false, false, true, new HealthCheck(List.of("ok"), 10, 5, 3));
         care.begin();
-        assertEquals(List.of(Do.SET_TIME, healthIs("starting"), Do.ASK_WORKLOAD), connect(care, nowMs));
-        assertEquals(List.of(Do.FOLLOW), care.workloadStatus(status(State.RUNNING, 0), nowMs));
+        connect(care, nowMs);
+        assertEquals(List.of(Do.FOLLOW, healthIs("starting")), care.workloadStatus(status(State.RUNNING, 0), nowMs));
         long began = nowMs;
         assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
-        assertEquals(10_000, nowMs - began);
-        assertEquals(List.of(healthIs("healthy")), care.checked(true, nowMs));
+        assertEquals(500, nowMs - began);
+        assertEquals(List.of(healthIs("healthy")), care.checked(null, nowMs));
         for (int i = 0; i < 2; i++) {
             assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
-            assertEquals(List.of(), care.checked(false, nowMs));
+            assertEquals(List.of(), care.checked("exit code 1", nowMs));
         }
         assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
         began = nowMs;
         assertEquals(List.of(Do.STOP_CHECK, healthIs("unhealthy")), nextCheck(care), "it takes too long");
         assertEquals(5_000, nowMs - began);
-        assertEquals(List.of(), care.checked(true, nowMs), "too late");
+        assertEquals(List.of(), care.checked(null, nowMs), "too late");
         assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
-        assertEquals(List.of(healthIs("healthy")), care.checked(true, nowMs));
+        assertEquals(List.of(healthIs("healthy")), care.checked(null, nowMs));
         care.exited(new ExitStatus(0, 0));
         care.pong(nowMs);
         care.pong(nowMs);
@@ -257,7 +260,7 @@ class AgentSupervisorTest {
                             case 4 -> care.workloadNotStarted("no", random.nextInt(20), ms);
                             case 5 -> care.exited(new ExitStatus(random.nextInt(256), 0));
                             case 6 -> care.pong(ms);
-                            default -> care.checked(random.nextBoolean(), ms);
+                            default -> care.checked(random.nextBoolean() ? null : "failed", ms);
                         };
                 connecting = !up && !care.isUp() && (connecting || steps.contains(Do.CONNECT));
                 up = care.isUp();
@@ -279,33 +282,45 @@ class AgentSupervisorTest {
         assertEquals(List.of(AgentSupervisor.Do.CHECK_HEALTH), guest.wake(1_000));
         assertEquals(List.of(AgentSupervisor.Do.SET_TIME), guest.resumed(60_000));
         guest.wake(61_400);
-        guest.checked(true, 61_500);
+        guest.checked(null, 61_500);
         assertEquals(500, guest.checkingMs(62_000));
         guest.asleep(62_000);
         assertEquals(List.of(AgentSupervisor.Do.CONNECT), guest.resumed(60_000));
         guest.wake(130_000);
         assertEquals(
-                List.of(AgentSupervisor.Do.SET_TIME, new AgentSupervisor.Report(new GuestStatus(true, "healthy"))),
+                List.of(
+                        AgentSupervisor.Do.SET_TIME,
+                        new AgentSupervisor.Report(new GuestStatus(true, "healthy", true, ""))),
                 guest.connected(130_000));
     }
 
     @Test
     void failuresCountOnlyAfterTheStartPeriodOrASuccess() {
-        for (boolean succeeds : List.of(false, true)) {
-            AgentSupervisor guest =
-                    new AgentSupervisor(true, false, false, new HealthCheck(List.of("check"), 7, 1, 1, 12, null));
-            guest.begin();
-            guest.connected(0);
+        HealthCheck check = new HealthCheck(List.of("check"), 7, 1, 1, 12, null);
+        assertEquals(12_000, msUntil("unhealthy", check, ms -> false), 3_000);
+        assertEquals(7_500, msUntil("unhealthy", check, ms -> ms < 1_000));
+    }
 
-            assertTrue(guest.wake(5_000).contains(AgentSupervisor.Do.CHECK_HEALTH));
-            guest.checked(succeeds, 5_000);
-            assertEquals(succeeds ? 12_000 : 10_000, guest.wakeAtMs());
-            guest.wake(guest.wakeAtMs());
-            guest.checked(false, succeeds ? 12_000 : 10_000);
-            assertEquals(succeeds ? "unhealthy" : "starting", guest.view().health());
-            guest.wake(15_000);
-            guest.checked(false, 15_000);
-            assertEquals("unhealthy", guest.view().health());
+    @Test
+    void earlyChecksFindAHealthyGuestSoonButDoNotHastenAVerdict() {
+        HealthCheck check = new HealthCheck(List.of("check"), 300, 5, 3);
+        assertEquals(9_000, msUntil("healthy", check, ms -> ms >= 8_000), 1_000);
+        assertEquals(402_500, msUntil("healthy", check, ms -> ms >= 400_000), 2_500);
+        assertEquals(900_000, msUntil("unhealthy", check, ms -> false));
+    }
+
+    /** Runs the checks of a guest that is up at time 0 until it has that health. */
+    private long msUntil(String health, HealthCheck check, LongPredicate passes) {
+        AgentSupervisor guest = new AgentSupervisor(true, false, false, check);
+        nowMs = 0;
+        guest.connected(nowMs);
+        while (!guest.view().health().equals(health)) {
+            nextCheck(guest);
+            guest.checked(passes.test(nowMs) ? null : "exit code 1: no database", nowMs);
         }
+        assertEquals(
+                health.equals("healthy") ? "" : "exit code 1: no database",
+                guest.view().problem());
+        return nowMs;
     }
 }

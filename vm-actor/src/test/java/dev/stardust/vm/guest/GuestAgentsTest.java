@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.actor.GuestView;
 import dev.stardust.vm.agent.FakeAgent;
 import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.catalog.ImageBoot;
@@ -41,12 +42,13 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the agent connections against a fake guest agent. */
 @Timeout(60)
 public class GuestAgentsTest {
+    private volatile boolean started;
     private static final long LIMIT_S = 20;
 
     @TempDir
     Path data;
 
-    private final BlockingQueue<GuestStatus> views = new LinkedBlockingQueue<>();
+    private final BlockingQueue<GuestView> views = new LinkedBlockingQueue<>();
     private final BlockingQueue<String> ends = new LinkedBlockingQueue<>();
     private GuestServices guests;
     private Path folder;
@@ -61,7 +63,10 @@ public class GuestAgentsTest {
         guests.agents().setListener(new GuestAgents.Listener() {
             @Override
             public void statusChanged(String vm, GuestStatus view) {
-                views.add(view);
+                if (view.started() == started) { // The start of the command changes neither readiness nor health.
+                    views.add(new GuestView(view.ready(), view.health()));
+                }
+                started = view.started();
             }
 
             @Override
@@ -121,7 +126,7 @@ public class GuestAgentsTest {
         guests.agents().vmRunning("web", spec(workload(Map.of("key", secret.toString()), null)), GuestAddresses.NONE);
         Thread.sleep(300); // The guest boots.
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
-            assertEquals(new GuestStatus(true, ""), next(views));
+            assertEquals(new GuestView(true, ""), next(views));
             until("it is followed", () -> agent.asked().contains("attach"));
             assertEquals(List.of("set time", "status", "start serve", "attach"), agent.asked());
             assertEquals(Map.of("key", "hidden"), agent.secrets());
@@ -137,11 +142,11 @@ public class GuestAgentsTest {
     void reconnectsWithoutStartingCommandTwice() throws Exception {
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
             guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
-            assertEquals(new GuestStatus(true, ""), next(views));
+            assertEquals(new GuestView(true, ""), next(views));
             until("it is followed", () -> agent.asked().contains("attach"));
             agent.hangUp();
-            assertEquals(new GuestStatus(false, ""), next(views));
-            assertEquals(new GuestStatus(true, ""), next(views));
+            assertEquals(new GuestView(false, ""), next(views));
+            assertEquals(new GuestView(true, ""), next(views));
             until("it is followed again", () -> agent.asked().lastIndexOf("attach") > 3);
             assertEquals(
                     List.of("set time", "status", "start serve", "attach", "set time", "status", "attach"),
@@ -182,9 +187,9 @@ public class GuestAgentsTest {
                             "web",
                             spec(workload(Map.of(), new HealthCheck(List.of("check"), 1, 5, 1))),
                             GuestAddresses.NONE);
-            assertEquals(new GuestStatus(false, "starting"), next(views));
-            assertEquals(new GuestStatus(true, "starting"), next(views));
-            assertEquals(new GuestStatus(true, "healthy"), next(views));
+            assertEquals(new GuestView(false, "starting"), next(views));
+            assertEquals(new GuestView(true, "starting"), next(views));
+            assertEquals(new GuestView(true, "healthy"), next(views));
             assertTrue(agent.asked().contains("exec check"), agent.asked().toString());
         }
     }
@@ -225,7 +230,7 @@ public class GuestAgentsTest {
                 host.write(ByteBuffer.wrap("OK 1024\n".getBytes(StandardCharsets.US_ASCII)));
                 Thread there = pump(host, guest);
                 Thread back = pump(guest, host);
-                assertEquals(new GuestStatus(true, ""), next(views));
+                assertEquals(new GuestView(true, ""), next(views));
                 until("its clock is set", () -> agent.asked().contains("set time"));
                 guests.agents().shutDown("web", null).toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
                 assertEquals(List.of("set time", "shut down"), agent.asked());

@@ -37,7 +37,7 @@ class ModuleTableTest {
                 alias fs-overlay overlay
                 alias fs-ext4 ext4
                 """);
-        ModuleTable table = ModuleTable.of(KernelModules.read(folder), false);
+        ModuleTable table = ModuleTable.of(KernelModules.read(folder), false, NfsRole.NONE);
         assertEquals(
                 List.of(
                         "virtio:d00000002v* 00-virtio_ring.ko 01-virtio.ko 02-virtio_blk.ko",

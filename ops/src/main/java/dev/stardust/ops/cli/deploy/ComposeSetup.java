@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
@@ -38,6 +39,16 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
     ComposeSetup(ApiClient client, Translation compose) {
         this.client = client;
         this.compose = compose;
+    }
+
+    /** Limits {@code --build} and {@code pull_policy} to these services, unless there are none. */
+    ComposeSetup refreshingOnly(List<String> services) {
+        compose.images().stream()
+                .filter(image -> !services.isEmpty()
+                        && services.stream()
+                                .noneMatch(name -> compose.entryOf(name).equals(compose.entryOf(image.service()))))
+                .forEach(ServiceImage::keep);
+        return this;
     }
 
     /** Returns whether the cluster has all images, which only a check may lack. */

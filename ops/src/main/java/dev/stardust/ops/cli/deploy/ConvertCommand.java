@@ -62,6 +62,13 @@ public final class ConvertCommand implements Callable<Integer> {
         } else if (!compose.values().isEmpty()) {
             err.println("the file refers to secrets: store their values with 'stardust convert --set-secrets'");
         }
+        compose.boundVolumes().forEach((volume, bound) -> {
+            if (bound.used()) {
+                err.println(Printable.of(
+                        "before you deploy the printed file, fill its volume: stardust volume import --size 1TiB "
+                                + volume + " " + bound.directory()));
+            }
+        });
         CliContext.current().rawOut().write(compose.text().getBytes(StandardCharsets.UTF_8));
         return 0;
     }

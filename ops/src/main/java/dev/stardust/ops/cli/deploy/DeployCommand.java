@@ -7,6 +7,7 @@ import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.TextTable;
@@ -21,6 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -77,11 +80,33 @@ public final class DeployCommand implements Callable<Integer> {
     @Option(names = "--build", description = "Build the images of a Compose file again, even if the cluster has them.")
     private boolean rebuilds;
 
+    @Option(
+            names = "--wait",
+            description =
+                    "Wait until every VM has been running, and healthy if it has a health check, for 5 s. Fail if one crashes.")
+    private boolean waits;
+
+    @Option(
+            names = "--only",
+            paramLabel = "SERVICE",
+            split = ",",
+            description =
+                    "Change only this service or entry, and add those of its dependencies that are not deployed yet. Repeatable.")
+    private List<String> only = List.of();
+
     @Spec
     private CommandSpec spec;
 
     @Override
     public Integer call() {
+        if (waits && (detach || dryRun)) {
+            throw new CliException(CliException.USAGE, "--wait cannot be combined with --detach or --dry-run");
+        }
+        if (!only.isEmpty() && (planned != null || files.choosesBinds())) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "--only cannot be combined with --plan or --binds, which apply to the whole deployment");
+        }
         if (planned != null
                 && (files.isGiven()
                         || dryRun
@@ -90,32 +115,67 @@ public final class DeployCommand implements Callable<Integer> {
                         || !options.query().isEmpty())) {
             throw new CliException(
                     CliException.USAGE,
-                    "deploy needs either a FILE, or --plan ID without --dry-run, --prune, --fresh-disk, --name and --port");
+                    "deploy needs either a FILE, or --plan ID without --dry-run, --prune, --fresh-disk, --force-recreate, --name and --port");
         }
-        DeployFiles.Source source = planned == null ? files.read(overrides.name()) : null;
+        DeployFiles.Source source = planned == null ? files.read(overrides.name(), node::client) : null;
         if (rebuilds && (dryRun || source.compose() == null)) {
             throw new CliException(CliException.USAGE, "--build applies only to a Compose file, and not to --dry-run");
         }
         ApiClient client = node.client();
-        if (planned != null) {
-            return follow(client, client.tree(Deployments.APPLY, null, "", planned));
+        if (waits || !only.isEmpty()) {
+            NodeSupport.require(client, Deployments.DEPLOY, "only", "--wait and --only");
         }
-        String query = overrides.addedTo(options.query(), client, source);
+        if (planned != null) {
+            return follow(client, client.tree(Deployments.APPLY, null, waits ? "healthy=true" : "", planned));
+        }
+        String query = overrides.addedTo(
+                Stream.concat(
+                                Stream.of(options.query()).filter(given -> !given.isEmpty()),
+                                only.stream()
+                                        .map(name -> "only="
+                                                + ApiClient.escape(
+                                                        source.compose() == null
+                                                                ? name
+                                                                : source.compose()
+                                                                        .entryOf(name))))
+                        .collect(Collectors.joining("&")),
+                client,
+                source);
         if (source.compose() != null) {
             new ComposeSetup(client, source.compose())
+                    .refreshingOnly(only)
                     .run(dryRun ? Mode.PREVIEW : rebuilds ? Mode.REBUILD : Mode.DEPLOY);
         }
         Plan plan = ApiClient.read(upload(client, source, Deployments.PLAN, query), Plan.class);
         PrintWriter out = spec.commandLine().getOut();
+        PrintWriter err = spec.commandLine().getErr();
+        StorageNotes notes = new StorageNotes(source, overrides.name());
+        BoundVolumes bound = new BoundVolumes(client, source.compose(), err);
+        notes.warnings().forEach(warning -> err.println(Printable.of(warning)));
+        bound.requireUnambiguous(plan, files.choosesBinds());
         if (dryRun) {
             output.print(out, plan, o -> changes(plan).print(o));
-            printLimits(spec.commandLine().getErr(), source);
+            printLimits(err, source, notes);
             return 0;
         }
-        PrintWriter err = spec.commandLine().getErr();
-        plan.changes().forEach(change -> announce(err, change));
+        plan.changes().stream()
+                .filter(change -> only.isEmpty() || !change.change().equals("gone"))
+                .forEach(change -> announce(err, change));
+        if (source.compose() != null
+                && plan.changes().stream()
+                        .anyMatch(change -> change.change().equals("restart") && !change.freshDisk())) {
+            err.println(
+                    "unlike Docker, a restarted service keeps the files on its root disk. To discard them, add --force-recreate, or set 'x-stardust: {recreate: true}' in the file");
+        }
         err.flush();
-        return follow(client, upload(client, source, Deployments.DEPLOY, query));
+        bound.fill(plan);
+        return follow(
+                client,
+                upload(
+                        client,
+                        source,
+                        Deployments.DEPLOY,
+                        waits ? (query.isEmpty() ? "" : query + "&") + "healthy=true" : query));
     }
 
     /** Waits for the deployment. With --detach, waits only until the job reports its planned changes or fails. */
@@ -135,12 +195,13 @@ public final class DeployCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Prints which services of a Compose project cannot migrate or fail over. */
-    static void printLimits(PrintWriter out, DeployFiles.Source source) {
-        if (source.compose() != null) {
-            source.compose().limits().forEach(limit -> out.println(Printable.of(limit)));
-            out.flush();
-        }
+    /** Prints which services of a Compose project cannot migrate or fail over, and the limits of shared volumes. */
+    static void printLimits(PrintWriter out, DeployFiles.Source source, StorageNotes notes) {
+        Stream.concat(
+                        source.compose() == null ? Stream.empty() : source.compose().limits().stream(),
+                        notes.limits().stream())
+                .forEach(limit -> out.println(Printable.of(limit)));
+        out.flush();
     }
 
     static TextTable changes(Plan plan) {

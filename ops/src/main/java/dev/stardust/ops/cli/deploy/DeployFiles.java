@@ -1,14 +1,19 @@
 package dev.stardust.ops.cli.deploy;
 
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.TextFiles;
+import dev.stardust.ops.compose.Binds;
 import dev.stardust.ops.compose.ComposeOptions;
 import dev.stardust.ops.compose.DefaultFiles;
 import dev.stardust.ops.compose.Translation;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -49,6 +54,20 @@ final class DeployFiles {
             description = "Run the services of a Compose file as VMs or as containers (default: vm).")
     private String runtime;
 
+    @Option(
+            names = "--binds",
+            paramLabel = "host|volumes",
+            description =
+                    "Share the writable directories that a Compose file binds with this host, or copy them once into replicated volumes (default: the deployment's last choice, or host).")
+    private String binds;
+
+    @Option(
+            names = "--keep-bind",
+            paramLabel = "DIRECTORY",
+            converter = TextFiles.AsTyped.class,
+            description = "Exclude this directory from '--binds volumes'. Repeatable.")
+    private List<Path> keptBinds = List.of();
+
     /**
      * What was read.
      *
@@ -71,7 +90,11 @@ final class DeployFiles {
     }
 
     private boolean hasComposeOptions() {
-        return !profiles.isEmpty() || !envFiles.isEmpty() || runtime != null;
+        return !profiles.isEmpty() || !envFiles.isEmpty() || runtime != null || choosesBinds();
+    }
+
+    boolean choosesBinds() {
+        return binds != null || !keptBinds.isEmpty();
     }
 
     /**
@@ -80,6 +103,19 @@ final class DeployFiles {
      * @param name the value of {@code --name}, or null
      */
     Source read(String name) {
+        return readWith(name, deployment -> Binds.ON_HOST);
+    }
+
+    /** Also applies the choice of {@code --binds} that the deployment remembers, unless that option is given. */
+    Source read(String name, Supplier<ApiClient> client) {
+        return readWith(name, deployment -> BoundVolumes.remembered(client.get(), deployment));
+    }
+
+    private Source readWith(String name, Function<String, Binds> remembered) {
+        if ((binds != null && !binds.matches("host|volumes")) || (!keptBinds.isEmpty() && !"volumes".equals(binds))) {
+            throw new CliException(
+                    CliException.USAGE, "--binds must be host or volumes, and --keep-bind needs '--binds volumes'");
+        }
         if (runtime != null && !runtime.matches("vm|container")) {
             throw new CliException(CliException.USAGE, "--runtime must be vm or container, not '" + runtime + "'");
         }
@@ -95,14 +131,14 @@ final class DeployFiles {
                         first + " is not a Compose file, because it has no 'services'. "
                                 + (typed.isEmpty()
                                         ? "Pass a deployment file as an argument"
-                                        : "Several files, --profile, --env-file and --runtime apply only to Compose files"));
+                                        : "Several files, --profile, --env-file, --runtime and --binds apply only to Compose files"));
             }
             return new Source(first, text, null);
         }
         if (!first.toString().equals("-")) {
             context.requirePlainJvm(); // Builders and credential helpers need the caller's process.
         }
-        Translation compose = Translation.of(new ComposeOptions(
+        Function<Binds, Translation> translate = chosen -> Translation.of(new ComposeOptions(
                 files,
                 context.path(""),
                 context.environment(),
@@ -111,7 +147,16 @@ final class DeployFiles {
                 name,
                 "container".equals(runtime),
                 file -> file.equals(first) ? text : TextFiles.read(file),
-                false));
+                false,
+                chosen));
+        Translation asGiven = translate.apply(new Binds(
+                "volumes".equals(binds),
+                keptBinds.stream()
+                        .map(path ->
+                                context.path(path.toString()).toAbsolutePath().toString())
+                        .collect(Collectors.toSet())));
+        Binds earlier = choosesBinds() ? Binds.ON_HOST : remembered.apply(asGiven.name());
+        Translation compose = earlier.volumes() ? translate.apply(earlier) : asGiven;
         compose.warnings().forEach(warning -> context.err().println("warning: " + Printable.of(warning)));
         return new Source(first, text, compose);
     }

@@ -3,6 +3,7 @@ package dev.stardust.ops.cli.deploy;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.run.ServiceRunCommand;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -30,7 +31,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deployment",
         mixinStandardHelpOptions = true,
-        description = "List, scale, stop, roll back and remove deployments.",
+        description = "List, scale, stop, roll back and remove deployments, and run one-off commands.",
         footer = "stardust deployment ls",
         subcommands = {
             DeploymentCommand.Ls.class,
@@ -41,6 +42,7 @@ import picocli.CommandLine.Spec;
             DeploymentCommand.Rollback.class,
             DeploymentCommand.Stop.class,
             DeploymentCommand.Start.class,
+            ServiceRunCommand.class,
             DeploymentCommand.Quota.class,
             DeploymentCommand.Remove.class
         })
@@ -75,7 +77,9 @@ public final class DeploymentCommand {
                         one.revision() == 0 ? "" : one.revision(),
                         one.vms() > wanted ? one.vms() - wanted : "",
                         one.upToDate() == null ? "" : one.upToDate() + " of " + wanted,
-                        Objects.requireNonNullElse(one.status(), ""));
+                        Objects.requireNonNullElse(
+                                one.status(),
+                                one.failing() == null || one.failing() == 0 ? "" : one.failing() + " failing"));
             }
             table.print(out);
         }

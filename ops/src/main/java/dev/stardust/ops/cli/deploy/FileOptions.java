@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.scheduler.actor.DeployOptions;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;
@@ -20,10 +21,18 @@ final class FileOptions {
                     + " Repeatable.")
     private List<String> freshDisks = List.of();
 
+    @Option(
+            names = "--force-recreate",
+            description = "Restart every VM with new disks, as Docker recreates containers. Volumes are kept.")
+    private boolean recreates;
+
     String query() {
         List<String> options = new ArrayList<>();
         if (prune) {
             options.add("prune=true");
+        }
+        if (recreates) {
+            options.add("fresh-disk=" + ApiClient.escape(DeployOptions.ALL_VMS));
         }
         freshDisks.forEach(vm -> options.add("fresh-disk=" + ApiClient.escape(vm)));
         return String.join("&", options);

@@ -1,11 +1,14 @@
 package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Plan;
 import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -29,21 +32,35 @@ public final class PlanCommand extends ResultCommand<Plan> {
     private DeployFiles files;
 
     private DeployFiles.Source source;
+    private StorageNotes notes;
 
     @Override
     protected Plan fetch(ApiClient client) {
-        source = files.read(overrides.name());
+        source = files.read(overrides.name(), () -> client);
         String query = overrides.addedTo(options.query(), client, source);
         if (source.compose() != null) {
             new ComposeSetup(client, source.compose()).run(Preparation.Mode.PLAN);
         }
-        return ApiClient.read(DeployCommand.upload(client, source, Deployments.KEEP_PLAN, query), Plan.class);
+        PrintWriter err = new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8);
+        BoundVolumes bound = new BoundVolumes(client, source.compose(), err);
+        // A stored plan would start its VMs on empty volumes.
+        Plan plan = ApiClient.read(
+                DeployCommand.upload(
+                        client, source, bound.areIncomplete() ? Deployments.PLAN : Deployments.KEEP_PLAN, query),
+                Plan.class);
+        notes = new StorageNotes(source, overrides.name());
+        notes.warnings().forEach(warning -> err.println(Printable.of(warning)));
+        bound.requireUnambiguous(plan, files.choosesBinds());
+        return plan;
     }
 
     @Override
     protected void show(PrintWriter out, Plan plan) {
         DeployCommand.changes(plan).print(out);
-        DeployCommand.printLimits(out, source);
-        out.println("to apply this plan: stardust deploy --plan " + plan.id());
+        DeployCommand.printLimits(out, source, notes);
+        out.println(
+                plan.id() == null
+                        ? "this plan is not saved, because directories must be copied first. To apply it, run 'stardust deploy' with the same options"
+                        : "to apply this plan: stardust deploy --plan " + plan.id());
     }
 }

@@ -34,7 +34,7 @@ public final class ValidateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        DeployFiles.Source source = files.read(overrides.name());
+        DeployFiles.Source source = files.read(overrides.name(), node::client);
         ApiClient client = node.client();
         String query = overrides.addedTo("", client, source);
         boolean complete =

@@ -36,6 +36,15 @@ final class GuestCommandArguments {
 
     /** Inserts {@code --} before the guest command, so that picocli does not parse its options. */
     static String[] separated(CommandLine line, String... args) {
+        if (args.length > 1 && args[0].equals("deployment") && args[1].equals("run")) {
+            return afterService(
+                    line.getSubcommands()
+                            .get("deployment")
+                            .getSubcommands()
+                            .get("run")
+                            .getCommandSpec(),
+                    args);
+        }
         if (args.length == 0 || !WITH_COMMANDS.contains(args[0])) {
             return args;
         }
@@ -52,6 +61,20 @@ final class GuestCommandArguments {
             }
         }
         return args;
+    }
+
+    /** In {@code deployment run}, all that follows the service is the command. */
+    private static String[] afterService(CommandSpec spec, String... args) {
+        List<String> all = new ArrayList<>(Arrays.asList(args));
+        for (int i = 2, words = 0; i < args.length - 1 && !args[i].equals(END_OF_OPTIONS); i++) {
+            if (args[i].startsWith("-")) {
+                i += takesNext(spec, args[i]) ? 1 : 0;
+            } else if (++words == 2 && !args[i + 1].equals(END_OF_OPTIONS)) {
+                all.add(i + 1, END_OF_OPTIONS);
+                break;
+            }
+        }
+        return all.toArray(String[]::new);
     }
 
     private static boolean isOurs(CommandSpec spec, String word) {

@@ -22,6 +22,7 @@ final class DeploymentLog {
     private final ApiClient client;
     private final String deployment;
     private final Long sinceMs;
+    private final boolean timed;
     private final PrintWriter out;
     private final Map<String, VmLog> logs = new HashMap<>();
     private final Map<String, String> unfinished = new TreeMap<>();
@@ -32,7 +33,8 @@ final class DeploymentLog {
     private int tail;
     private int width = 1;
 
-    DeploymentLog(ApiClient client, String deployment, Long sinceMs, int tail, PrintWriter out) {
+    DeploymentLog(ApiClient client, String deployment, Long sinceMs, int tail, boolean timed, PrintWriter out) {
+        this.timed = timed;
         this.client = client;
         this.deployment = deployment;
         this.sinceMs = sinceMs;
@@ -48,7 +50,7 @@ final class DeploymentLog {
         names.forEach(name -> width = Math.max(width, name.length()));
         for (String vm : names) {
             try {
-                logs.computeIfAbsent(vm, name -> new VmLog(client, name, sinceMs, tail))
+                logs.computeIfAbsent(vm, name -> new VmLog(client, name, sinceMs, tail, timed))
                         .read(text -> print(vm, text));
                 failures.remove(vm);
             } catch (CliException e) {

@@ -30,6 +30,11 @@ import picocli.CommandLine.Spec;
 public final class LifecycleCommands {
     private LifecycleCommands() {}
 
+    /** Stops a VM as the command {@code stop} does. {@code there} is the VM's description. */
+    public static void stop(ApiClient client, String vm, JsonNode there) {
+        new Stop().stop(client, vm, there);
+    }
+
     abstract static class OnVms implements Callable<Integer> {
         @Mixin
         private NodeOptions node;

@@ -3,8 +3,10 @@ package dev.stardust.ops.cli.vm;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.PointInTime;
 import dev.stardust.ops.cli.support.StoppedStates;
+import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.time.Clock;
@@ -52,6 +54,11 @@ public final class LogsCommand implements Callable<Integer> {
     private String since;
 
     @Option(
+            names = {"-t", "--timestamps"},
+            description = "Start each line with its time in UTC, accurate to 0.1 s.")
+    private boolean timed;
+
+    @Option(
             names = "--for",
             paramLabel = "SECONDS",
             defaultValue = "0",
@@ -76,12 +83,16 @@ public final class LogsCommand implements Callable<Integer> {
             throw new CliException(CliException.USAGE, "logs needs either a VM or --deployment NAME");
         }
         ApiClient client = node.client();
+        if (timed) {
+            NodeSupport.require(client, Guests.LOG, "timestamps", "--timestamps");
+        }
         PrintWriter out = spec.commandLine().getOut();
         Long sinceMs =
                 since == null ? null : PointInTime.epochMs("--since", since, Clock.system(ZoneId.systemDefault()));
         long end = forSeconds == 0 ? Long.MAX_VALUE : System.nanoTime() + forSeconds * 1_000_000_000L;
-        DeploymentLog merged = deployment == null ? null : new DeploymentLog(client, deployment, sinceMs, tail, out);
-        VmLog single = vm == null ? null : new VmLog(client, vm, sinceMs, tail);
+        DeploymentLog merged =
+                deployment == null ? null : new DeploymentLog(client, deployment, sinceMs, tail, timed, out);
+        VmLog single = vm == null ? null : new VmLog(client, vm, sinceMs, tail, timed);
         while ((merged == null ? print(client, single, out) : merged.print(follow))
                 && System.nanoTime() <= end
                 && !out.checkError()) {

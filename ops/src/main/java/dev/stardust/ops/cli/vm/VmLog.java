@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 final class VmLog {
     private final ApiClient client;
     private final String vm;
+    private final boolean timed;
     private final StringBuilder held = new StringBuilder();
     private long offset;
 
@@ -16,7 +17,8 @@ final class VmLog {
     private int tail;
 
     /** @param sinceMs the time of the first output to read, or null */
-    VmLog(ApiClient client, String vm, Long sinceMs, int tail) {
+    VmLog(ApiClient client, String vm, Long sinceMs, int tail, boolean timed) {
+        this.timed = timed;
         this.client = client;
         this.vm = vm;
         this.tail = tail;
@@ -30,7 +32,7 @@ final class VmLog {
     void read(Consumer<String> out) {
         Guests.Log part;
         do {
-            part = client.askWith("offset=" + offset, Guests.LOG, null, vm);
+            part = client.askWith("offset=" + offset + (timed ? "&timestamps=true" : ""), Guests.LOG, null, vm);
             offset = part.next();
             held.append(new String(part.data(), StandardCharsets.UTF_8));
             if (!held.isEmpty() && !(tail >= 0 && part.more())) {

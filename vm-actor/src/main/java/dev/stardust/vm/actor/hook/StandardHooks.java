@@ -19,6 +19,7 @@ public final class StandardHooks {
     public static List<VmHook> of(HostServices host) {
         return List.of(
                 new AgentHook(),
+                new JournalHook(host),
                 new HardwareHook(host),
                 new SleepHook(host),
                 new NetworkHook(host),

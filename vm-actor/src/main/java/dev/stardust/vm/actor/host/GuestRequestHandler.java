@@ -91,7 +91,9 @@ final class GuestRequestHandler {
     }
 
     private void readLog(GuestRequest.ReadLog m) {
-        var read = m.sinceMs() == null ? logs.read(m.vm(), m.offset()) : logs.seek(m.vm(), m.sinceMs());
+        var read = m.sinceMs() != null
+                ? logs.seek(m.vm(), m.sinceMs())
+                : m.timed() == null ? logs.read(m.vm(), m.offset()) : logs.readTimed(m.vm(), m.offset());
         read.whenComplete((part, failure) ->
                 m.replyTo().tell(failure == null ? part : LogPart.failed(String.valueOf(failure.getMessage()))));
     }

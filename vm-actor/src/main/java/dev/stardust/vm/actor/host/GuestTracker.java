@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
@@ -80,7 +81,13 @@ final class GuestTracker {
         guests.agents().setListener(new GuestAgents.Listener() {
             @Override
             public void statusChanged(String vm, GuestStatus status) {
-                self.tell(new StatusChanged(vm, new GuestView(status.ready(), status.health())));
+                self.tell(new StatusChanged(
+                        vm,
+                        new GuestView(
+                                status.ready(),
+                                status.health(),
+                                status.started(),
+                                status.problem().isEmpty() ? null : status.problem())));
             }
 
             @Override
@@ -92,7 +99,11 @@ final class GuestTracker {
 
     void handle(Event news) {
         if (news instanceof StatusChanged seen) {
-            views.put(seen.vm(), seen.view());
+            GuestView before = Objects.requireNonNullElse(views.put(seen.vm(), seen.view()), GuestView.NONE);
+            if (before.health().equals(GuestStatus.UNHEALTHY)
+                    != seen.view().health().equals(GuestStatus.UNHEALTHY)) {
+                host.care().healthChanged(seen.vm(), seen.view());
+            }
             vms.accept(seen.vm(), new VmCommand.GuestChanged(seen.view()));
         } else if (news instanceof CommandEnded ended) {
             VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
@@ -192,7 +203,8 @@ final class GuestTracker {
                 applyOnceDelivered(vm, ended); // The command exited during a migration that was then aborted.
             }
         } else if (view.in(VmState.PAUSED, VmState.SLEEPING)) {
-            views.computeIfPresent(vm, (name, last) -> new GuestView(false, last.health()));
+            views.computeIfPresent(
+                    vm, (name, last) -> new GuestView(false, last.health(), last.started(), last.problem()));
         } else if (view.in(VmState.STARTING)) {
             commandEnds.remove(vm);
             signals.remove(vm);

@@ -130,7 +130,14 @@ public final class VmActor extends AbstractBehavior<VmCommand> {
         if (m.view().health().equals(GuestStatus.UNHEALTHY)
                 && vm.state() == VmState.RUNNING
                 && vm.restarts().stopsWhenUnhealthy(vm.record())) {
-            vm.apply(new VmEvent.CommandEnded("its health check failed", 1), reply -> {});
+            vm.apply(
+                    new VmEvent.CommandEnded(
+                            "its health check failed"
+                                    + (m.view().problem() == null
+                                            ? ""
+                                            : ": " + m.view().problem()),
+                            1),
+                    reply -> {});
         }
     }
 

@@ -36,6 +36,9 @@ public final class NameServer {
     /** On this port it also answers the probes of other hosts, with their first four bytes. */
     public static final int ECHO_PORT = 7;
 
+    /** The address of Docker's resolver, at which this server answers too. Guests route it to their gateway. */
+    public static final String DOCKER_ADDRESS = "127.0.0.11";
+
     private static final int DNS_PORT = 53;
     private static final int MAX_QUERY_BYTES = 1_500;
     private static final int IDLE_TIMEOUT_MS = 10_000;
@@ -74,11 +77,11 @@ public final class NameServer {
     public static void main(String[] args) throws IOException {
         NetworkNamespace router = new NetworkNamespace(args[1]);
         NameServer server = new NameServer(new NameServerFiles(Path.of(args[0])), router, Path.of(args[3]));
-        InetSocketAddress address = new InetSocketAddress(args[2], DNS_PORT);
-        DatagramSocket udp = router.open(() -> new DatagramSocket(address));
-        ServerSocket tcp = router.open(() -> new ServerSocket(DNS_PORT, TASKS, address.getAddress()));
+        DatagramSocket udp = server.listen(router, args[2]);
+        DatagramSocket docker = server.listen(router, args[4]);
+        Background.shared().run("dns-udp", () -> repeat(() -> server.receive(docker)));
         DatagramSocket echo = router.open(() -> new DatagramSocket(ECHO_PORT));
-        Background.shared().run("dns-tcp", () -> repeat(() -> server.accept(tcp)));
+
         Background.shared().run("echo", () -> repeat(() -> echo(echo)));
         Background.shared().lane("router-check").every(ROUTER_CHECK_MS, "checking the router", () -> {
             if (!router.exists()) {
@@ -89,6 +92,14 @@ public final class NameServer {
         server.files.replace(
                 server.files.pid(), Long.toString(ProcessHandle.current().pid()));
         repeat(() -> server.receive(udp));
+    }
+
+    /** Serves TCP at an address, and returns its socket for UDP. */
+    private DatagramSocket listen(NetworkNamespace router, String host) throws IOException {
+        InetSocketAddress address = new InetSocketAddress(host, DNS_PORT);
+        ServerSocket tcp = router.open(() -> new ServerSocket(DNS_PORT, TASKS, address.getAddress()));
+        Background.shared().run("dns-tcp", () -> repeat(() -> accept(tcp)));
+        return router.open(() -> new DatagramSocket(address));
     }
 
     private static void repeat(Task task) {

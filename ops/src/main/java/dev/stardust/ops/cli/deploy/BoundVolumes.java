@@ -1,0 +1,189 @@
+package dev.stardust.ops.cli.deploy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.Upload;
+import dev.stardust.ops.cli.vm.LifecycleCommands;
+import dev.stardust.ops.compose.Binds;
+import dev.stardust.ops.compose.Translation;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Volumes;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Fills the volumes that take the place of a Compose project's bound directories. */
+final class BoundVolumes {
+    /** As for the project's other volumes. Only written data takes space. */
+    private static final String SIZE = "1TiB";
+
+    private final ApiClient client;
+    private final Translation compose;
+    private final PrintWriter err;
+    private final Set<String> existing;
+
+    /** @param compose null for a deployment file */
+    BoundVolumes(ApiClient client, Translation compose, PrintWriter err) {
+        this.client = client;
+        this.compose = compose;
+        this.err = err;
+        existing = all().isEmpty()
+                ? Set.of()
+                : Stream.of(client.ask(Volumes.LIST, null))
+                        .map(Volumes.Volume::name)
+                        .collect(Collectors.toSet());
+    }
+
+    static Binds remembered(ApiClient client, String deployment) {
+        try {
+            List<Deployments.Version> history =
+                    client.ask(Deployments.GET, null, deployment).history();
+            String file =
+                    history.isEmpty() ? null : history.get(history.size() - 1).text();
+            return file == null ? Binds.ON_HOST : Binds.rememberedIn(file);
+        } catch (CliException e) {
+            if (e.exitCode() == CliException.NOT_FOUND) {
+                return Binds.ON_HOST;
+            }
+            throw e;
+        }
+    }
+
+    private Map<String, Translation.BoundVolume> all() {
+        return compose == null ? Map.of() : compose.boundVolumes();
+    }
+
+    private List<String> missing() {
+        return all().keySet().stream()
+                .filter(name -> all().get(name).used() && !existing.contains(name))
+                .toList();
+    }
+
+    /** Whether a deploy has to copy directories first. */
+    boolean areIncomplete() {
+        return !missing().isEmpty();
+    }
+
+    /**
+     * Refuses to switch between a directory and its volume while it is unknown which of them has the newer data.
+     *
+     * @param chosen whether the user has given {@code --binds}
+     */
+    void requireUnambiguous(Plan plan, boolean chosen) {
+        List<String> kept = plan.changes().stream()
+                .filter(change -> !Set.of("new", "gone", "stop").contains(change.change()))
+                .map(Change::vm)
+                .toList();
+        List<String> names = all().keySet().stream().filter(existing::contains).toList();
+        Map<String, List<JsonNode>> mounts = names.isEmpty() ? Map.of() : mountsOf(kept);
+        for (String name : names) {
+            Path directory = all().get(name).directory();
+            List<String> binding = binding(mounts, directory);
+            boolean mounted = mounts.values().stream()
+                    .flatMap(List::stream)
+                    .anyMatch(mount -> mount.path("name").asText().equals(name));
+            if (all().get(name).used() && !mounted && !binding.isEmpty()) {
+                throw new CliException(
+                        CliException.CONFLICT,
+                        "volume " + name + " is an earlier copy of " + directory + ", which " + binding.get(0)
+                                + " still binds. To copy the directory again, run 'stardust volume rm " + name
+                                + "'. To use the volume as it is, run 'stardust rm --force "
+                                + String.join(" ", binding) + "'");
+            }
+            if (!all().get(name).used() && binding.isEmpty()) {
+                String newer = "volume " + name + " has taken the place of " + directory
+                        + ", so the directory lacks the later writes";
+                if (!chosen) {
+                    throw new CliException(
+                            CliException.CONFLICT,
+                            newer
+                                    + ". Add '--binds volumes' to use the volume, or '--binds host' to use the directory");
+                }
+                err.println(Printable.of("warning: " + newer));
+            }
+        }
+    }
+
+    private Map<String, List<JsonNode>> mountsOf(List<String> vms) {
+        Map<String, List<JsonNode>> mounts = new TreeMap<>();
+        vms.forEach(vm -> mounts.put(
+                vm,
+                client.get("/vms/" + ApiClient.escape(vm))
+                        .path("volumes")
+                        .valueStream()
+                        .toList()));
+        return mounts;
+    }
+
+    private static List<String> binding(Map<String, List<JsonNode>> mounts, Path directory) {
+        return mounts.keySet().stream()
+                .filter(vm -> mounts.get(vm).stream()
+                        .anyMatch(mount -> mount.hasNonNull("folder")
+                                && Path.of(mount.get("folder").asText()).startsWith(directory)))
+                .toList();
+    }
+
+    /** Stops the VMs that bind a directory before it is copied, because their later writes would be lost. */
+    void fill(Plan plan) {
+        if (!areIncomplete()) {
+            return;
+        }
+        Map<String, List<JsonNode>> mounts = mountsOf(plan.changes().stream()
+                .filter(change -> !change.change().equals("new"))
+                .map(Change::vm)
+                .toList());
+        for (String vm : missing().stream()
+                .flatMap(name -> binding(mounts, all().get(name).directory()).stream())
+                .distinct()
+                .toList()) {
+            report("stopping " + vm + " if it is running, so that its directories can be copied");
+            JsonNode there = client.get("/vms/" + ApiClient.escape(vm));
+            if (!Set.of("stopped", "ended", "failed")
+                    .contains(there.path("state").asText())) {
+                LifecycleCommands.stop(client, vm, there);
+            }
+        }
+        for (String name : missing()) {
+            Path directory = all().get(name).directory();
+            if (Files.exists(directory)) {
+                report("copying " + directory + " into volume " + name
+                        + "; the directory is no longer used afterwards");
+                // A VM that restarts stays on its host, and needs its volumes there.
+                String host = binding(mounts, directory).stream()
+                        .findFirst()
+                        .flatMap(vm -> plan.changes().stream()
+                                .filter(change -> change.vm().equals(vm))
+                                .findFirst())
+                        .map(Change::host)
+                        .orElse(null);
+                Upload.to(
+                        client,
+                        directory,
+                        null,
+                        path -> Jobs.run(
+                                client,
+                                Volumes.IMPORT,
+                                new Volumes.FromFile(path, SIZE, host),
+                                name,
+                                state -> {},
+                                name));
+            }
+        }
+    }
+
+    private void report(String step) {
+        err.println(Printable.of(step));
+        err.flush();
+    }
+}

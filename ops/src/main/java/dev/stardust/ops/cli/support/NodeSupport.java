@@ -1,0 +1,23 @@
+package dev.stardust.ops.cli.support;
+
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.resource.Operation;
+
+/** Finds out whether a node knows a parameter, because an older one would ignore it. Internal: not part of the supported API. */
+public final class NodeSupport {
+    private NodeSupport() {}
+
+    /** @param options the options of the command that need the parameter */
+    public static void require(ApiClient client, Operation<?, ?> operation, String parameter, String options) {
+        if (!client.get("/openapi.json")
+                .path("paths")
+                .path(operation.path())
+                .findValuesAsText("name")
+                .contains(parameter)) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "the node at " + client.address() + " is too old for " + options + ": upgrade the node");
+        }
+    }
+}

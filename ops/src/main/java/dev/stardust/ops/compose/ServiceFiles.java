@@ -1,0 +1,95 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.ops.copy.DirectoryValue;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+
+/** Translates secrets, configs and copied bind mounts into files that the cluster stores. */
+final class ServiceFiles {
+    private static final int READABLE = 0444;
+    private static final int PERMISSIONS = 0777;
+
+    private final Translation translation;
+    private final Project project;
+    private final Findings findings;
+
+    ServiceFiles(Translation translation) {
+        this.translation = translation;
+        project = translation.project;
+        findings = project.findings;
+    }
+
+    Value copy(Value vm, String service, Value mount, Path source, boolean readOnly) throws IOException {
+        String target = mount.get("target").text;
+        String key = vm.get("name").text + ".file" + target.replace('/', '.') + "-"
+                + Sha256.of(target).substring(0, 4);
+        Value file = mount.newMap().put("path", target);
+        if (Files.isDirectory(source)) {
+            return file.put("secret", translation.stored(key, mount, true, () -> DirectoryValue.pack(source)));
+        }
+        if (!readOnly) {
+            findings.warn(
+                    mount.at,
+                    "services." + service + ".volumes",
+                    project.shown(source)
+                            + " is copied, so what the service writes to it is lost at its next start. Add ':ro' if it only reads the file");
+        }
+        Map<String, Object> status = Files.readAttributes(source, "unix:mode,uid,gid");
+        return owned(
+                file.put("secret", storedFile(key, mount.get("source"))),
+                (Integer) status.get("mode"),
+                (Integer) status.get("uid"),
+                (Integer) status.get("gid"));
+    }
+
+    private Value storedFile(String key, Value path) {
+        Path file = project.existing(path);
+        if (file.toFile().length() > DirectoryValue.MAX_BYTES) {
+            throw path.error(project.shown(file) + " is too large to copy into the cluster: the limit is "
+                    + (DirectoryValue.MAX_BYTES >> 20) + " MiB. Bind its directory, or put it in the image");
+        }
+        return translation.stored(key, path, false, () -> Files.readAllBytes(file));
+    }
+
+    private static Value owned(Value file, int mode, int uid, int gid) {
+        return file.put("mode", mode == READABLE ? null : String.format("%04o", mode & PERMISSIONS))
+                .put("uid", uid == 0 ? null : uid)
+                .put("gid", gid == 0 ? null : gid);
+    }
+
+    void addFile(Value vm, String path, String kind, Value use) {
+        String source = use.get("source").string();
+        Value definition = project.definition(kind, source, use);
+        String key = kind + "." + source;
+        String own = Definitions.ownName(source, definition);
+        Value secret;
+        if (Definitions.isExternal(definition)) {
+            secret = use.newScalar(own);
+        } else if (definition.has("file")) {
+            secret = storedFile(key, definition.get("file"));
+        } else if (definition.has("environment")) {
+            Value variable = definition.get("environment");
+            if (project.variable(variable.string()) == null) {
+                throw variable.error(
+                        "the variable " + variable.text + " is not set: set it in the environment or in .env");
+            }
+            secret = translation.stored(key, project.inherited(variable.text, variable));
+        } else if (definition.has("content")) {
+            secret = translation.stored(key, definition.get("content"));
+        } else {
+            throw definition.error(source + " needs 'file', 'environment', 'content' or 'external: true'");
+        }
+        vm.get("files")
+                .items
+                .add(owned(
+                        use.newMap().put("path", use.get("target").text).put("secret", secret),
+                        use.get("mode").mode(READABLE),
+                        use.get("uid").number(0),
+                        use.get("gid").number(0)));
+        UnusedKeys.report(findings, "use", path + "." + kind, use);
+        UnusedKeys.report(findings, "file", key, definition);
+    }
+}

@@ -1,0 +1,168 @@
+package dev.stardust.ops.deployment;
+
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.scheduler.deploy.HealthGate;
+import dev.stardust.scheduler.deploy.LastOutput;
+import dev.stardust.scheduler.deploy.StartGate;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.Startup;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/** Checks after a deploy that its services have stayed up, and on request waits until they are healthy. */
+public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {
+    /** A command that fails at once has exited by then. */
+    private static final Duration SETTLE = Duration.ofMillis(500);
+
+    private static final Duration POLL = Duration.ofMillis(500);
+
+    /** How long a service must stay up and healthy when the caller waits for that. */
+    private static final int STABLE_S = 5;
+
+    private static final int MAX_REPORTED = 10;
+    private static final int MAX_OPEN_REQUESTS = 500;
+
+    /** Fails if a service has crashed and is not going to restart. */
+    CompletionStage<Plan> requireUp(Plan done, long elapsedMs) {
+        List<Vms.Vm> services = services(done).stream()
+                .filter(vm -> StartGate.applies(specOf(vm)))
+                .toList();
+        boolean started = services.stream().anyMatch(vm -> vm.uptimeMs() != null && vm.uptimeMs() <= elapsedMs);
+        return !started
+                ? CompletableFuture.completedStage(done)
+                : Hosts.later(
+                        SETTLE,
+                        () -> check(done, services, vm -> look(vm).thenApply(view -> view.filter(
+                                        seen -> StartGate.couldNotStart(seen)
+                                                || (StartGate.isDown(seen) && !seen.toRun() && !hasCompleted(seen)))
+                                .map(seen -> "it exited: " + seen.reason()))));
+    }
+
+    /** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
+    public CompletionStage<Plan> awaitHealthy(Plan done) {
+        Set<String> restarted = done.changes().stream()
+                .filter(change -> !change.change().equals(VmChange.Kind.SAME.label())
+                        && !change.change().equals("live"))
+                .map(Change::vm)
+                .collect(Collectors.toSet());
+        return check(done, services(done), vm -> {
+            int restarts = restarted.contains(vm.name()) || vm.restarts() == null ? 0 : vm.restarts();
+            CompletableFuture<Optional<String>> result = new CompletableFuture<>();
+            poll(vm, HealthGate.untilVerdict(specOf(vm), StartGate.BOOT_S, STABLE_S, nowMs(), restarts), result);
+            return result;
+        });
+    }
+
+    private void poll(Vms.Vm vm, HealthGate gate, CompletableFuture<Optional<String>> result) {
+        look(vm).whenComplete((view, failure) -> {
+            VmView seen = failure == null ? view.orElse(null) : null;
+            Optional<VmReply> verdict = seen != null && hasCompleted(seen) && !seen.toRun()
+                    ? Optional.of(VmReply.done(vm.name()))
+                    : gate.observe(seen, nowMs());
+            verdict.ifPresentOrElse(
+                    reply -> result.complete(reply.ok() ? Optional.empty() : Optional.of(reply.message())),
+                    () -> Background.shared().after("deploy-wait", POLL.toMillis(), () -> poll(vm, gate, result)));
+        });
+    }
+
+    private static boolean hasCompleted(VmView view) {
+        return StartGate.isDown(view)
+                && !view.in(VmState.FAILED)
+                && Objects.requireNonNullElse(view.exitCode(), 0) == 0;
+    }
+
+    private List<Vms.Vm> services(Plan done) {
+        Picture picture = catalog.get().now();
+        Set<String> left = done.changes().stream()
+                .filter(change -> Set.of(VmChange.Kind.GONE.label(), VmChange.Kind.STOP.label())
+                        .contains(change.change()))
+                .map(Change::vm)
+                .collect(Collectors.toSet());
+        Map.Entry<Integer, Revision> last = done.changes().isEmpty()
+                ? Revision.all(picture, done.deployment()).lastEntry()
+                : null;
+        Predicate<String> wanted =
+                last == null ? vm -> !left.contains(vm) : last.getValue().vmNames();
+        return done.vms().stream()
+                .filter(vm -> wanted.test(vm.name())
+                        && picture.find(Kind.VMS, vm.name())
+                                .filter(entry -> !entry.ruled().has(Startup.Role.JOB))
+                                .isPresent())
+                .toList();
+    }
+
+    private ResolvedSpec specOf(Vms.Vm vm) {
+        return catalog.get().now().require(Kind.VMS, "VM", vm.name()).spec();
+    }
+
+    private String hostOf(Vms.Vm vm) {
+        return catalog.get()
+                .now()
+                .find(Kind.PLACEMENTS, vm.name())
+                .map(Placement::host)
+                .orElse(vm.hostId());
+    }
+
+    private CompletionStage<Optional<VmView>> look(Vms.Vm vm) {
+        return hostDesk.get().look(hostOf(vm), vm.name());
+    }
+
+    /** @param problem returns why a VM has failed, or empty */
+    private CompletionStage<Plan> check(
+            Plan done, List<Vms.Vm> services, Function<Vms.Vm, CompletionStage<Optional<String>>> problem) {
+        AsyncPermits permits = new AsyncPermits(MAX_OPEN_REQUESTS);
+        List<CompletableFuture<Optional<String>>> all = services.stream()
+                .map(vm -> permits.run(() -> Hosts.later(Duration.ZERO, () -> problem.apply(vm)
+                                .thenCompose(why -> why.isEmpty()
+                                        ? CompletableFuture.completedStage(why)
+                                        : LastOutput.of(hostDesk.get(), hostOf(vm), vm.name())
+                                                .thenApply(
+                                                        output -> Optional.of(vm.name() + ": " + why.get() + output)))))
+                        .toCompletableFuture())
+                .toList();
+        return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new)).thenApply(finished -> {
+            List<String> failures =
+                    all.stream().flatMap(each -> each.join().stream()).toList();
+            if (!failures.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        failures.stream().limit(MAX_REPORTED).collect(Collectors.joining("\n"))
+                                + "\nthe changes were applied, but " + failures.size() + " of " + services.size()
+                                + " VMs do not run as they should: fix the cause, and deploy again");
+            }
+            return done;
+        });
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+}

@@ -1,0 +1,75 @@
+package dev.stardust.ops.image;
+
+import dev.stardust.chunk.format.ArchiveImage;
+import dev.stardust.chunk.format.Ext4;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.input.TempDirectory;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.FileServers;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+
+/** Creates the empty root disk of file servers when a deployment first needs it. */
+public record FileServerImage(ImageImports imports) {
+    private static final long SIZE_BYTES = 32L << 20;
+    private static final UUID ID = UUID.nameUUIDFromBytes(FileServers.IMAGE.getBytes(StandardCharsets.UTF_8));
+    private static final BootRequest BOOT = new BootRequest(
+            BootRequest.Mode.WANTED, null, ImageBoot.WHOLE_DISK, ImageBoot.EXT4, ImageBoot.AGENT, "", List.of());
+
+    /** Returns the cluster state, which has the image if the file needs it. */
+    public CompletionStage<Picture> providedFor(DeploymentSpec file) {
+        Catalog catalog = imports.catalog().get();
+        return catalog.current().thenCompose(picture -> {
+            if (exists(picture)
+                    || file.vms().stream().noneMatch(vm -> vm.extras().fileServer())) {
+                return CompletableFuture.completedStage(picture);
+            }
+            picture.requireLevel(HostEntry.SERVICES_LEVEL);
+            return CompletableFuture.supplyAsync(
+                            () -> store(picture), imports.io().get())
+                    .thenCompose(stored -> imports.register(FileServers.IMAGE, stored))
+                    // Another request may have registered it meanwhile.
+                    .handle((done, failure) -> catalog.current()
+                            .thenCompose(now -> failure == null || exists(now)
+                                    ? CompletableFuture.completedStage(now)
+                                    : CompletableFuture.<Picture>failedStage(failure)))
+                    .thenCompose(stage -> stage);
+        });
+    }
+
+    public static boolean exists(Picture picture) {
+        return picture.find(Kind.IMAGES, FileServers.IMAGE).isPresent();
+    }
+
+    private ImageImports.Stored store(Picture picture) {
+        try (TempDirectory work = TempDirectory.create(imports.settings())) {
+            Path tar = work.path().resolve("root.tar");
+            try (TarArchiveOutputStream out = new TarArchiveOutputStream(Files.newOutputStream(tar))) {
+                for (String directory : List.of("dev/", "etc/", "proc/", "run/", "sys/", "tmp/")) {
+                    out.putArchiveEntry(new TarArchiveEntry(directory));
+                    out.closeArchiveEntry();
+                }
+            }
+            Path disk = Files.createFile(work.path().resolve(FileServers.IMAGE + ".ext4"));
+            ArchiveImage.make(tar, disk, work.path(), new Ext4.Shape(SIZE_BYTES, ID));
+            return imports.store(disk, FileServers.IMAGE, BOOT, LayerChoice.FLAT, picture, new Job(FileServers.IMAGE));
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot create the root disk of file servers: " + e.getMessage(), e);
+        }
+    }
+}
