@@ -26,7 +26,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
 /** Creates the empty root disk of file servers when a deployment first needs it. */
 public record FileServerImage(ImageImports imports) {
-    private static final long SIZE_BYTES = 32L << 20;
+    private static final long SIZE_BYTES = 160L << 20;
     private static final UUID ID = UUID.nameUUIDFromBytes(FileServers.IMAGE.getBytes(StandardCharsets.UTF_8));
     private static final BootRequest BOOT = new BootRequest(
             BootRequest.Mode.WANTED, null, ImageBoot.WHOLE_DISK, ImageBoot.EXT4, ImageBoot.AGENT, "", List.of());

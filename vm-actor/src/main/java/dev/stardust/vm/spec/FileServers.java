@@ -22,7 +22,7 @@ public final class FileServers {
     private static final String SUFFIX = "-nfs";
     private static final int HASH_DIGITS = 6;
     private static final int MEMORY_MIB = 256;
-    private static final int ROOT_MIB = 32;
+    private static final int ROOT_MIB = 160;
     private static final int HIGHEST_PRIORITY = 1_000;
 
     /** The interface of a VM that reaches only its file servers, or only its clients. */
