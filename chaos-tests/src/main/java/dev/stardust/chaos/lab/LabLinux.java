@@ -1,4 +1,5 @@
 package dev.stardust.chaos.lab;
+import java.util.HashSet;
 
 import dev.stardust.chaos.External;
 import dev.stardust.ops.build.DebianPackages;
@@ -76,8 +77,9 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
                 .matcher(Files.readString(initramfs, StandardCharsets.ISO_8859_1))
                 .results()
                 .map(module -> module.group(1))
-                .collect(Collectors.toSet());
-        Path copy = work.resolve(all.getFileName());
+                .collect(Collectors.toCollection(HashSet::new));
+ used.addAll(modules.loadOrder(List.of("nfsv4", "nfsd")));
+ Path copy = work.resolve(all.getFileName());
         try (Stream<Path> files = Files.walk(all)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 String name = file.getFileName().toString();

@@ -49,18 +49,19 @@ final class UpgradeWriter {
                         .at("/copies/state")
                         .asText()
                         .equals("healthy"));
-        requireKept(asked);
+        requireKept(asked, "its restart");
         requireProgress(asked);
+        // Otherwise the check below would read the number that the guest found at the restart above.
+        require(!isReadyAwayFrom(host, asked), VM + " has left " + host.name() + " during the upgrade");
         LocalCluster.killHost(host);
 
         LocalCluster.await(VM + " runs on another host", UpgradeCluster.START_MS, () -> isReadyAwayFrom(host, asked));
-        requireKept(asked);
-        requireProgress(asked);
-    }
+        requireKept(asked, "the failover");
+ requireProgress(asked); }
 
-    private void requireKept(Member asked) {
+    private void requireKept(Member asked, String event) {
         String first = shell(asked, "until [ -e /dev/first ]; do sleep 0.2; done; cat /dev/first");
-        require(Long.parseLong(first) >= flushed, flushed + " numbers were flushed, but " + first + " are left");
+        require(Long.parseLong(first) >= flushed, flushed + " numbers were flushed, but " + first + " are left after " + event);
         require(shell(asked, "awk '$1 != NR' /data/n").isEmpty(), "the file of " + VM + " has gaps");
     }
 

@@ -1,4 +1,6 @@
 package dev.stardust.chaos.linux;
+import java.util.stream.IntStream;
+import dev.stardust.chunk.manifest.Sha256;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -70,6 +72,16 @@ class ComposeTest {
             services:
               %s: {image: box, scale: %d, mem_limit: 32m, command: [sleep, "9999"], stop_grace_period: 0s, volumes: ["data:/data", /var/cache]}
             volumes: {data: }
+            """;
+
+    private static final String SHARING =
+            """
+            name: share
+            x-idle: &idle {image: busybox, mem_limit: 64m, command: sleep 9999, stop_grace_period: 0s, restart: always}
+            services:
+              writer: {<<: *idle, volumes: ["./media:/media:z"], env_file: many.env, ulimits: {memlock: -1}, sysctls: [net.core.somaxconn=777]}
+              reader: {<<: *idle, volumes: ["./media/public:/public:ro"], network_mode: none}
+              outsider: {<<: *idle, image: box, x-stardust: {runtime: container}}
             """;
 
     private Operator user;
@@ -145,7 +157,29 @@ class ComposeTest {
 
             write(STORES.formatted("db", 2));
             assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));
+
+            assertBoundDirectoryBecomesASharedVolume();
         }
+    }
+
+    private void assertBoundDirectoryBecomesASharedVolume() throws Exception {
+        Files.writeString(Files.createDirectories(directory.resolve("media/public")).resolve("old"), "before\n");
+        Files.write(directory.resolve("many.env"), IntStream.range(0, 1_000).mapToObj(i -> "OPTION_" + i + "=value " + i).toList());
+        write(SHARING);
+        assertTrue(run("plan").ok().out().contains("--binds volumes"));
+        assertContains(run("deploy", "--binds", "volumes"), 0, "into volume share-bind.media");
+
+        assertEquals("value 999 unlimited 777 1048576\n",
+                user.shell("share-writer", "echo $OPTION_999 $(ulimit -l; cat /proc/sys/net/core/somaxconn /proc/sys/vm/max_map_count)"));
+        user.out("migrate share-bind-media-" + Sha256.of("share-bind.media").substring(0, 6) + "-nfs");
+        user.shell("share-writer", "echo after >/media/public/new; nslookup -type=a outsider 127.0.0.11");
+        assertEquals("before\nafter\n", user.shell("share-reader", "cat /public/old /public/new"));
+        String server = user.shell("share-reader", "grep nfs4 /proc/mounts | cut -d: -f1").strip();
+        assertEquals(1, cli.run("exec", "share-outsider", "busybox", "nc", "-w", "5", server, "2049").code());
+        assertEquals(0, cli.run("exec", "share-reader", "nc", "-w", "5", server, "2049").code());
+
+        String plan = run("plan").ok().out();
+        assertTrue(plan.contains("inotify") && !plan.contains("restart ") && !plan.contains("pins"), plan);
     }
 
     private void assertCanaryIsHeld() throws Exception {

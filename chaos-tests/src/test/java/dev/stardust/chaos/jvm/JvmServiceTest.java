@@ -1,0 +1,161 @@
+package dev.stardust.chaos.jvm;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import java.util.List;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.Kind;
+import java.nio.file.Files;
+import org.junit.jupiter.api.Test;
+import dev.stardust.chaos.External;
+import java.nio.file.Path;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.chaos.Cli;
+
+/** Checks through the CLI what a deploy reports about its services, and how everyday changes treat their data. */
+class JvmServiceTest extends OnThreeHosts {
+    private static final String IDLE = "sleep 9999";
+
+    private static String entry(String name, String script, String more) {
+        return "{" + VM + "name: " + name + ", stopTimeoutS: 0, command: [sh, -c, '" + script + "'], " + more + "}";
+    }
+
+    private Cli.Answer deploy(String options, String... entries) throws Exception {
+        return user.with(("deploy " + options).strip(), "name: app\nvms: [" + String.join(", ", entries) + "]");
+    }
+
+    private String running() throws Exception {
+        return user.out("ps -q --filter state=running").replace('\n', ' ').strip();
+    }
+
+    @Test
+    void aServiceThatCannotStartFailsTheDeployAndKeepsItsLog() throws Exception {
+        String broken = entry("web", "echo starting; no-such-program", "");
+        deploy("", broken).refused(6, "code 127");
+        assertTrue(user.out("logs web").contains("starting"));
+        user.type("deployment start app").refused(6, "code 127");
+        deploy("", entry("web", IDLE, "")).ok();
+
+        deploy("", entry("web", IDLE, "env: {A: b}"), broken.replace("web", "worker"), entry("cache", IDLE, ""))
+                .refused(6, "worker");
+        assertTrue(user.out("logs --timestamps worker").matches("(?s).*20..-..-..T..:..:..\\....Z starting.*"));
+        assertEquals("web", running());
+    }
+
+    @Test
+    void waitingCatchesALateCrashAndShowsWhyACheckFails() throws Exception {
+        deploy("--wait", entry("web", "sleep 2; exit 3", "restart: always")).refused(6, "web: it exited");
+        String sick = "health: {command: [sh, -c, 'echo no database; false'], intervalS: 1, retries: 1}";
+        deploy("--wait", entry("web", IDLE, sick)).refused(6, "exit code 1: no database");
+        for (String command : List.of("inspect web", "explain web", "events")) {
+            assertTrue(user.out(command).contains("no database"), command);
+        }
+        assertTrue(user.out("deployment ls").contains("1 failing"));
+        deploy("--wait", entry("web", IDLE, "health: {command: ['true']}"), entry("once", "true", "")).ok();
+    }
+
+    @Test
+    void aCorrectedFileReplacesAStuckDeploy() throws Exception {
+        String web = entry("web", IDLE, "dependsOn: {db: healthy}");
+        String stuck = entry("db", IDLE, "health: {command: ['false'], startPeriodS: 3000}");
+        deploy("-d", stuck, web).ok();
+        user.await("/vms/db", "ready", "true");
+        deploy("", stuck, web).refused(4, "A changed file replaces");
+
+        deploy("", stuck.replace("false", "true"), web).ok();
+
+        assertEquals("db web", running());
+        assertTrue(user.out("deployment history app").contains("a newer deploy has replaced it"));
+    }
+
+    @Test
+    void aRollbackRestoresAnImageThatHasLostItsName() throws Exception {
+        String web = entry("web", IDLE, "freshDisk: true").replace(JvmCluster.LINUX + ",", "release,");
+        String first = importRelease("1");
+        deploy("", web).ok();
+        String second = importRelease("2");
+        deploy("", web).ok();
+        assertEquals(second, imageOf("web"));
+        user.out("cluster gc");
+
+        user.out("deployment rollback app");
+        assertEquals(first, imageOf("web"));
+        deploy("--only cache", web, web.replace("name: web", "name: cache")).ok();
+        user.out("deployment start app");
+        assertEquals(List.of(first, second), List.of(imageOf("web"), imageOf("cache")));
+    }
+
+    private String importRelease(String version) throws Exception {
+        Path root = Files.createDirectories(cluster.folder().resolve("release/etc"));
+        Files.writeString(root.resolve("os-release"), "ID=fake" + version + "\n");
+        String disk = cluster.folder().resolve(version + ".ext4").toString();
+        External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", root.getParent().toString(), disk, "4M"));
+        user.out("image import --boot --init agent --name next " + disk);
+        Picture now = Picture.of(cluster.registry("node-1").now());
+        ImageEntry image = now.require(Kind.IMAGES, "image", "next");
+        user.out("tag next release");
+        user.out("image rm next");
+        return image.manifest();
+    }
+
+    private String imageOf(String vm) {
+        return Picture.of(cluster.registry("node-1").now()).vms().get(vm).spec().disks().get(0).origin();
+    }
+
+    @Test
+    void theFirstReplicaKeepsTheDataOfTheSingleVmAndBack() throws Exception {
+        String data = "pruneReplicas: true, volumes: [{name: data, path: /data, size: 16MiB}]";
+        deploy("", entry("web", IDLE, data)).ok();
+        shell("web", "echo kept >/data/file; sync");
+
+        for (int i = 0; i < 2; i++) {
+            deploy("", entry("web", IDLE, "count: 2, env: {A: a" + i + "}, " + data)).ok();
+            assertEquals("kept\n", shell("web-1", "cat /data/file"));
+        }
+        assertEquals("data\ndata-2\n", user.out("volume ls -q"));
+
+        deploy("", entry("renamed", IDLE, data)).ok();
+        assertEquals("kept\n", shell("renamed", "cat /data/file"));
+    }
+
+    @Test
+    void onlyARecreationDiscardsTheRootDiskAndOnlyChangesOneEntry() throws Exception {
+        String count = "echo x >>/boots; sync; " + IDLE;
+        deploy("", entry("a", count, ""), entry("b", count, "recreate: true")).ok();
+        deploy("", entry("a", count, "env: {V: '1'}"), entry("b", count, "env: {V: '1'}, recreate: true")).ok();
+        assertEquals(List.of("x\nx\n", "x\n"), List.of(shell("a", "cat /boots"), shell("b", "cat /boots")));
+
+        user.out("stop b");
+        deploy("--force-recreate --only a", entry("a", count, "env: {V: '2'}"), entry("b", count, "env: {V: unwanted}")).ok();
+        assertEquals("x\n", shell("a", "cat /boots"));
+        assertEquals("a", running());
+        assertFalse(user.out("deployment inspect app").contains("unwanted"));
+        assertEquals(2, user.get("/deployments/app").at("/summary/upToDate").asInt());
+        deploy("--only c", entry("a", count, "")).refused(2, "no such entry");
+    }
+
+    @Test
+    void aOneOffVmGetsAVolumeOnlyWhileItsServiceIsStopped() throws Exception {
+        deploy("", entry("db", IDLE, "volumes: [{name: data, path: /data, size: 16MiB}]")).ok();
+        shell("db", "echo rows >/data/file; sync");
+
+        Cli.Answer busy = user.type("deployment run app db cat /data/file");
+        assertTrue(busy.code() != 0 && busy.err().contains("stardust exec db"), busy::toString);
+        assertEquals(1, user.type("deployment run --skip-busy-volumes app db cat /data/file").code());
+        user.out("stop db");
+        assertEquals("rows\n", user.out("deployment run app db cat /data/file"));
+        assertEquals("db\n", user.out("ps -q"));
+    }
+
+    @Test
+    void aScheduledJobRunsAtItsTimeAndNotInADeploy() throws Exception {
+        deploy("", entry("yearly", "echo ran", "schedule: '0 0 29 2 *'"), entry("often", "echo ran; " + IDLE, "schedule: '* * * * *'")).ok();
+
+        user.await("/events?name=often", "", "scheduled run started");
+
+        assertEquals("often", running());
+        assertEquals("", user.out("logs yearly"));
+        user.out("deployment stop app");
+        assertTrue(Picture.of(cluster.registry("node-1").now()).all(Kind.SCHEDULES).get("app").suspended());
+    }
+}

@@ -1,0 +1,69 @@
+package dev.stardust.scheduler.deploy;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import dev.stardust.vm.catalog.ScheduleEntry;
+import java.util.List;
+import java.time.Duration;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.VmEntry;
+import java.time.Instant;
+import org.junit.jupiter.api.Test;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.vm.spec.SpecException;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.catalog.Picture;
+
+class DueJobsTest {
+    private static final Instant NOON = Instant.parse("2027-01-04T12:00:00Z");
+
+    private Picture picture = deployed("{name: report, schedule: '30 13 * * mon-fri', timeZone: Europe/Berlin}");
+
+    private static Picture deployed(String entry) {
+        VmSpec spec = DeploymentSpec.parse("app.yaml", "name: app\nvms: [" + entry + "]").vms().get(0);
+        VmEntry vm = VmEntry.of(spec, ResolvedSpec.builder().name(spec.name()).boot(spec.boot()).build(), "app", "");
+        return Picture.of(RegistryState.EMPTY).with(List.of(Kind.VMS.put(spec.name(), vm)));
+    }
+
+    /** Each call stands for another leader, which knows only the cluster state. */
+    private List<String> claimAt(Duration afterNoon) {
+        Change<List<String>> claim = DueJobs.claim(picture, "app", NOON.plus(afterNoon));
+        picture = picture.with(claim.then());
+        return claim.answer();
+    }
+
+    @Test
+    void eachRunIsClaimedOnceInTheSchedulesTimeZone() {
+        assertEquals(List.of(), claimAt(Duration.ZERO));
+        assertEquals(List.of(), claimAt(Duration.ofMinutes(29)));
+        assertEquals(List.of("report"), claimAt(Duration.ofMinutes(30)));
+        assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
+        assertEquals(List.of(), claimAt(Duration.ofMinutes(29)), "the next leader's clock is behind");
+        assertEquals(List.of(), claimAt(Duration.ofMinutes(31)));
+    }
+
+    @Test
+    void onlyARecentMissedRunIsMadeUp() {
+        claimAt(Duration.ZERO);
+        assertEquals(List.of(), claimAt(Duration.ofHours(2)));
+        assertEquals(List.of("report"), claimAt(Duration.ofDays(3).plusHours(1)));
+        assertEquals(List.of(), claimAt(Duration.ofDays(3).plusHours(1)));
+    }
+
+    @Test
+    void noJobOfAStoppedDeploymentIsDue() {
+        claimAt(Duration.ZERO);
+        picture = picture.with(List.of(Kind.SCHEDULES.put("app", ScheduleEntry.SUSPENDED)));
+        assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
+    }
+
+    @Test
+    void refusesSchedulesThatCannotRun() {
+        for (String fields : List.of("schedule: '* * *'", "schedule: '61 * * * *'", "schedule: '0 0 30 2 *'", "schedule: '*/0 * * * *'",
+                "schedule: '@daily', timeZone: Mars/Olympus", "schedule: '@daily', restart: always", "timeZone: UTC")) {
+            assertThrows(SpecException.class, () -> deployed("{name: a, " + fields + "}"), fields);
+        }
+    }
+}

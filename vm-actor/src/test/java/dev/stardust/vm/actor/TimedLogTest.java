@@ -1,0 +1,35 @@
+package dev.stardust.vm.actor;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import java.time.Instant;
+import java.nio.file.Path;
+import org.junit.jupiter.api.io.TempDir;
+import dev.stardust.hypervisor.platform.SerialLog;
+import java.util.stream.IntStream;
+import java.nio.file.Files;
+import java.nio.charset.StandardCharsets;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.agrona.concurrent.UnsafeBuffer;
+
+class TimedLogTest {
+    @Test
+    void eachLineGetsOneTimestampHoweverThePartsAreCut(@TempDir Path vms) throws Exception {
+        SerialLogs logs = new SerialLogs(vms, Runnable::run);
+        Files.createDirectories(logs.file("web").getParent());
+        String text = IntStream.range(0, 30_000).mapToObj(i -> "line " + i + "\n").collect(Collectors.joining());
+        long beforeMs = System.currentTimeMillis();
+        try (SerialLog log = new SerialLog(logs.file("web"))) {
+            log.output(new UnsafeBuffer(text.getBytes(StandardCharsets.UTF_8)), 0, text.length());
+        }
+
+        StringBuilder timed = new StringBuilder();
+        for (LogPart part = new LogPart(new byte[0], 0, true, ""); part.more(); ) {
+            part = logs.readTimed("web", part.next()).toCompletableFuture().get();
+            timed.append(new String(part.data(), StandardCharsets.UTF_8));
+        }
+
+        assertEquals(text, timed.toString().replaceAll("(?m)^\\S{24} (?=line)", ""));
+        assertTrue(timed.toString().lines().allMatch(line -> Instant.parse(line.substring(0, 24)).toEpochMilli() >= beforeMs));
+    }
+}
