@@ -31,9 +31,7 @@ cp "$here"/wordpress/*.php root/usr/share/wordpress/
 install -d -o 33 -g 33 root/usr/share/wordpress/wp-content/uploads
 
 # The image holds an initialized database, which fills the service's empty volume.
-{ echo 'create database mysql; use mysql;' &&
-  cat root/usr/share/m*/{mysql,mariadb}_system_tables.sql 2>/dev/null || true
-  echo 'create database wordpress;'; } |
+printf '%s\n' 'create database mysql;' 'use mysql;' "$(cat root/usr/share/m*/m*_system_tables.sql)" 'create database wordpress;' |
   chroot root mariadbd --no-defaults --bootstrap --user=root --datadir=/var/lib/mysql --innodb-log-file-size=8M --innodb-use-native-aio=0
 tar -C root -cf layer.tar .
 rm -r root

@@ -148,13 +148,13 @@ class WordPressTest {
         for (String vm : List.of("blog-db", "blog-web-1", "blog-web-2", SERVER)) {
             String target = vm.equals(SERVER) ? "node-3" : user.of(vm, "host").equals("node-1") ? "node-2" : "node-1";
             if (user.of(vm, "host").equals(target)) {
-                stardust("migrate", vm, "node-2");
+                stardust("migrate", vm, "--to", "node-2");
             }
-            stardust("migrate", vm, target);
+            stardust("migrate", vm, "--to", target);
             awaitUploads("the migration of " + vm);
         }
         if (!user.of("blog-index", "host").equals("node-3")) {
-            stardust("migrate", "blog-index", "node-3");
+            stardust("migrate", "blog-index", "--to", "node-3");
         }
     }
 

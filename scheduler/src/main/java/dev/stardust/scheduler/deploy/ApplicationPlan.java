@@ -88,7 +88,7 @@ public final class ApplicationPlan {
                                 .anyMatch(vm -> vm.ruled().pruneReplicas() != null
                                         && vm.spec().memoryMib() == COMPOSE_MEMORY_MIB)
                 ? "\na Compose service without 'mem_limit' reserves " + COMPOSE_MEMORY_MIB
-                        + " MiB. Set 'mem_limit' for each service, or let VMs share unused memory with 'stardust cluster set overcommit 2'"
+                        + " MiB. Set 'mem_limit' for each service, or let VMs share unused memory with 'stardust cluster set overcommit on'"
                 : "";
     }
 

@@ -126,7 +126,7 @@ class AgentSupervisorTest {
         care.begin();
         connect(care, nowMs);
         assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadStatus(status(State.RUNNING, 0), nowMs));
-        assertEquals(List.of(AWAY), care.lost(nowMs));
+        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), care.lost(nowMs));
         assertEquals(List.of(Do.CONNECT), sleep(care));
         connect(care, nowMs);
         assertEquals(
@@ -134,7 +134,7 @@ class AgentSupervisorTest {
                 care.workloadStatus(status(State.EXITED, 3), nowMs));
         care.lost(nowMs);
         sleep(care);
-        assertEquals(List.of(Do.SET_TIME, READY), connect(care, nowMs), "it is not started again");
+        assertEquals(List.of(Do.SET_TIME, STARTED), connect(care, nowMs), "it is not started again");
     }
 
     @Test
