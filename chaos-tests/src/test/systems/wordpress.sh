@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# wordpress.sh DIRECTORY: builds DIRECTORY/layer.tar, with Debian's WordPress, PHP and MariaDB. Needs root.
+# wordpress.sh DIRECTORY: builds DIRECTORY/layer.tar, with Debian's WordPress, PHP, MariaDB and Caddy. Needs root.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 mkdir "$1"
@@ -7,7 +7,7 @@ cd "$1"
 
 mapfile -t packages < <(apt-get -s -o Dir::State::status=/dev/null --no-install-recommends install \
   busybox-static php-cli php-mysql php-getid3 mariadb-server-core | awk '/^Inst/ && $2 !~ /perl|debconf|dpkg|ucf/ { print $2 }')
-apt-get -qq -o APT::Sandbox::User=root download "${packages[@]}" wordpress
+apt-get -qq -o APT::Sandbox::User=root download "${packages[@]}" wordpress caddy
 
 mkdir -p root/{dev,etc,proc,root,run,sys,tmp,usr/{bin,lib,lib64},var/lib/mysql}
 chmod 1777 root/tmp

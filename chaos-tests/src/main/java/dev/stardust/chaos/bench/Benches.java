@@ -27,7 +27,8 @@ public final class Benches {
         all.put("disks", new DisksCommand());
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());
-        all.put("memory", new MemoryBenchCommand());
+        all.put("logs", new LogRateCommand());
+ all.put("memory", new MemoryBenchCommand());
         all.put("migrate", new MigrateCommand());
         all.put("network", new NetworkCommand());
         all.put("podman", new PodmanCommand());

@@ -82,7 +82,7 @@ private String running() throws Exception {
         String second = importRelease("2");
         deploy("", web).ok();
         assertEquals(second, imageOf("web"));
-        user.out("gc");
+        user.out("prune");
 
         user.out("deployment rollback app");
         assertEquals(first, imageOf("web"));

@@ -97,7 +97,8 @@ class WordPressTest {
             site = "http://" + user.at().address() + ":8080";
             user.out("cluster set rebalance off");
             SmallKernel.buildBusybox(cli);
-            loadImage();
+            DebianServers.load(cli, user.nodes().folder());
+ file = user.nodes().folder().resolve("compose.yaml");
             deploy(1);
             String installed = stardust("deployment", "run", "blog", "web", "php", "set-up.php");
             String password = installed.substring(installed.lastIndexOf("password ") + "password ".length()).strip();
@@ -123,17 +124,7 @@ class WordPressTest {
         }
     }
 
-    private void loadImage() throws Exception {
-        Path cached = BuildCache.folder().resolve("wordpress-" + Sha256.of(Files.readString(Path.of("src/test/systems/wordpress.sh"))).substring(0, 8));
-        if (!Files.exists(cached.resolve("layer.tar"))) {
-            FileTree.delete(cached);
-            External.run(1800, List.of("bash", "src/test/systems/wordpress.sh", cached.toString()));
-        }
-        Path archive = ContainerArchive.write(user.nodes().folder().resolve("wordpress.tar"), "{\"Env\": [\"PATH=/usr/bin\"]}",
-                List.of(Files.readAllBytes(cached.resolve("layer.tar"))));
-        stardust("load", "-i", archive.toString());
-        file = user.nodes().folder().resolve("compose.yaml");
-    }
+
 
     private String stardust(String... arguments) throws Exception {
         return cli.runLong(arguments).ok().out();
