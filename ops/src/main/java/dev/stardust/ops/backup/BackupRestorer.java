@@ -1,4 +1,5 @@
 package dev.stardust.ops.backup;
+import java.util.stream.Collectors;
 
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Sha256;
@@ -236,8 +237,8 @@ public final class BackupRestorer {
                 failures.put("volume " + name, Causes.text(e));
             }
         });
-        new RestoreOrder(backup.vms(), this::status)
-                .run(stage -> addVms(stage, true))
+        RestoreOrder order = new RestoreOrder(backup.vms(), this::status);
+ order.run(stage -> addVms(stage, true))
                 .forEach((vm, why) -> failures.put("VM " + vm, why));
         if (!failures.isEmpty()) {
             StringBuilder message = new StringBuilder(
@@ -256,7 +257,12 @@ public final class BackupRestorer {
         await(catalog.change(
                 "finishing a restore",
                 picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(startedSetting())), null)));
-        return result(List.of());
+ Map<String, String> crashed = order.crashed();
+ if (!crashed.isEmpty()) {
+   throw new ClusterException(ErrorCode.REFUSED, "the whole backup was restored, but these VMs do not run:"
+      + crashed.entrySet().stream().map(vm -> "\n" + vm.getKey() + ": " + vm.getValue()).collect(Collectors.joining()));
+ }
+ return result(List.of());
     }
 
     /** Volumes that shared a host share one again, because a VM may use several of them. */

@@ -1,4 +1,6 @@
 package dev.stardust.ops.backup;
+import dev.stardust.scheduler.deploy.StartGate;
+import java.util.function.Supplier;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -124,20 +126,36 @@ final class RestoreOrder {
         if (awaited == Startup.Condition.STARTED) {
             return Optional.empty();
         }
-        try {
-            BiFunction<VmView, Long, Optional<VmReply>> gate = awaited == Startup.Condition.COMPLETED
+        return watch(name, () -> awaited == Startup.Condition.COMPLETED
                     ? new JobGate(name, nowMs())::observe
-                    : HealthGate.untilVerdict(
-                            vm.spec(),
-                            BOOT_S,
-                            nowMs(),
-                            status.apply(name).map(VmView::restarts).orElse(0))::observe;
+                    : HealthGate.untilVerdict(vm.spec(), BOOT_S, nowMs(), status.apply(name).map(VmView::restarts).orElse(0))::observe);
+    }
+
+    /** Waits until the services of all deployments have started. Returns by name why some are down. */
+    Map<String, String> crashed() {
+        List<VmEntry> services = vms.values().stream()
+                .filter(vm -> !vm.deployment().isEmpty() && !vm.ruled().has(Startup.Role.JOB) && StartGate.applies(vm.spec())).toList();
+        Map<String, String> failures = new TreeMap<>();
+        long beganMs = nowMs();
+        services.forEach(vm -> watch(vm.spec().name(), () -> new StartGate(vm.spec(), BOOT_S, beganMs)::observe).ifPresent(why -> failures.put(vm.spec().name(), why)));
+        if (!services.isEmpty() && RetryPolicy.everyMs(StartGate.SETTLE.toMillis()).start().pause()) {
+            services.stream().map(vm -> vm.spec().name()).forEach(name -> status.apply(name).flatMap(StartGate::crash).ifPresent(why -> failures.put(name, withHint(name, why))));
+        }
+        return failures;
+    }
+
+    private static String withHint(String name, String why) {
+        return why + ". See 'stardust logs " + name + "'";
+    }
+
+    private Optional<String> watch(String name, Supplier<BiFunction<VmView, Long, Optional<VmReply>>> gates) {
+        try {
+            BiFunction<VmView, Long, Optional<VmReply>> gate = gates.get();
             Retry retry = WATCH.start();
             do {
                 Optional<VmReply> verdict = gate.apply(status.apply(name).orElse(null), nowMs());
                 if (verdict.isPresent()) {
-                    return verdict.filter(reply -> !reply.ok())
-                            .map(reply -> reply.message() + ". See 'stardust logs " + name + "'");
+                    return verdict.filter(reply -> !reply.ok()).map(reply -> withHint(name, reply.message()));
                 }
             } while (retry.pause());
             return Optional.of("the restore was interrupted");

@@ -39,9 +39,6 @@ import java.util.stream.Collectors;
 
 /** Checks after a deploy that its services have stayed up, and on request waits until they are healthy. */
 public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {
-    /** A command that fails at once has exited by then. */
-    private static final Duration SETTLE = Duration.ofMillis(500);
-
     private static final Duration POLL = Duration.ofMillis(500);
 
     /** How long a service must stay up and healthy when the caller waits for that. */
@@ -59,14 +56,10 @@ public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDe
         return !started
                 ? CompletableFuture.completedStage(done)
                 : Hosts.later(
-                        SETTLE,
-                        () -> check(done, services, vm -> look(vm).thenApply(view -> view.filter(
-                                        seen -> StartGate.couldNotStart(seen)
-                                                || (StartGate.isDown(seen) && !seen.toRun() && !hasCompleted(seen)))
-                                .map(seen -> "it exited: " + seen.reason()))));
-    }
+                        StartGate.SETTLE, () -> check(done, services, vm -> look(vm).thenApply(view -> view.flatMap(StartGate::crash))));
+}
 
-    /** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
+/** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
     public CompletionStage<Plan> awaitHealthy(Plan done) {
         Set<String> restarted = done.changes().stream()
                 .filter(change -> !change.change().equals(VmChange.Kind.SAME.label())
@@ -84,7 +77,7 @@ public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDe
     private void poll(Vms.Vm vm, HealthGate gate, CompletableFuture<Optional<String>> result) {
         look(vm).whenComplete((view, failure) -> {
             VmView seen = failure == null ? view.orElse(null) : null;
-            Optional<VmReply> verdict = seen != null && hasCompleted(seen) && !seen.toRun()
+            Optional<VmReply> verdict = seen != null && StartGate.hasCompleted(seen) && !seen.toRun()
                     ? Optional.of(VmReply.done(vm.name()))
                     : gate.observe(seen, nowMs());
             verdict.ifPresentOrElse(
@@ -93,11 +86,7 @@ public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDe
         });
     }
 
-    private static boolean hasCompleted(VmView view) {
-        return StartGate.isDown(view)
-                && !view.in(VmState.FAILED)
-                && Objects.requireNonNullElse(view.exitCode(), 0) == 0;
-    }
+
 
     private List<Vms.Vm> services(Plan done) {
         Picture picture = catalog.get().now();

@@ -1,4 +1,5 @@
 package dev.stardust.scheduler.deploy;
+import java.time.Duration;
 
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
@@ -15,16 +16,22 @@ public final class StartGate {
     /** How long a guest may take to boot. */
     public static final int BOOT_S = 300;
 
+/** A command that fails at once has exited after this time. */
+public static final Duration SETTLE = Duration.ofMillis(500);
+
     /** The exit codes for a failed set-up, a program that cannot be executed, and one that does not exist. */
     private static final Set<Integer> NOT_STARTED = Set.of(125, 126, 127);
 
     private final ResolvedSpec vm;
-    private final long deadlineMs;
+    private final int bootS;
+private final long deadlineMs;
 
-    public StartGate(ResolvedSpec vm, long nowMs) {
-        this.vm = vm;
-        deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(BOOT_S);
-    }
+public StartGate(ResolvedSpec vm, long nowMs) { this(vm, BOOT_S, nowMs); }
+
+public StartGate(ResolvedSpec vm, int bootS, long nowMs) {
+ this.vm = vm; this.bootS = bootS;
+ deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(bootS);
+}
 
     /** Whether the guest agent has anything to start or mount that can fail. */
     public static boolean applies(ResolvedSpec vm) {
@@ -38,7 +45,17 @@ public final class StartGate {
         return isDown(view) && view.exitCode() != null && NOT_STARTED.contains(view.exitCode());
     }
 
-    public static boolean isDown(VmView view) {
+    /** Returns why a VM is down, if its command could not start, or has crashed and is not going to restart. */
+public static Optional<String> crash(VmView view) {
+  return couldNotStart(view) || (isDown(view) && !view.toRun() && !hasCompleted(view)) ? Optional.of("it exited: " + view.reason()) : Optional.empty();
+}
+
+/** Whether the VM is down without a failure. */
+public static boolean hasCompleted(VmView view) {
+  return isDown(view) && !view.in(VmState.FAILED) && Objects.requireNonNullElse(view.exitCode(), 0) == 0;
+}
+
+public static boolean isDown(VmView view) {
         return view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
     }
 
@@ -62,7 +79,7 @@ public final class StartGate {
             return Optional.of(VmReply.failed(
                     vm.name(),
                     ErrorCode.REFUSED,
-                    down ? "it did not start: " + view.reason() : "it did not start within " + BOOT_S + " s"));
+                    down ? "it did not start: " + view.reason() : "it did not start within " + bootS + " s"));
         }
         return Optional.empty();
     }
