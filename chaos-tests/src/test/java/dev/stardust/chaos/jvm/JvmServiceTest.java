@@ -39,7 +39,8 @@ private String running() throws Exception {
         deploy("", broken).refused(6, "code 127");
         assertTrue(user.out("logs web").contains("starting"));
         user.type("deployment start app").refused(6, "code 127");
-        deploy("", entry("web", IDLE, "")).ok();
+        assertFails(deploy("", entry("web", "exit 3", "")), "code 3");
+ deploy("", entry("web", IDLE, "")).ok();
 
         assertFails(deploy("", entry("web", IDLE, "env: {A: b}"), broken.replace("web", "worker")), "worker: it");
         assertTrue(user.out("logs --timestamps worker").matches("(?s).*20..-..-..T..:..:..\\....Z starting.*"));
@@ -110,8 +111,7 @@ private String running() throws Exception {
 
     @Test
     void theFirstReplicaKeepsTheDataOfTheSingleVmAndBack() throws Exception {
-        String data = "pruneReplicas: true, volumes: [{name: data, path: /data, size: 16MiB}]";
-        deploy("", entry("web", IDLE, data)).ok();
+        String data = "pruneReplicas: true, volumes: [{name: data, path: /data, size: 16MiB, durability: replicated}]"; deploy("", entry("web", IDLE, data)).ok();
         shell("web", "echo kept >/data/file; sync");
 
         for (int i = 0; i < 2; i++) {
@@ -120,7 +120,8 @@ private String running() throws Exception {
         }
         assertEquals("data\ndata-2\n", user.out("volume ls -q"));
 
-        deploy("", entry("renamed", IDLE, data)).ok();
+        Cli.Answer renamed = deploy("", entry("renamed", IDLE, data)).ok();
+ assertTrue(renamed.err().contains("until you run 'stardust rm web-1'"), renamed::toString);
         assertEquals("kept\n", shell("renamed", "cat /data/file"));
     }
 
@@ -155,12 +156,15 @@ private String running() throws Exception {
 
     @Test
     void aScheduledJobRunsAtItsTimeAndNotInADeploy() throws Exception {
-        deploy("", entry("yearly", "echo ran", "schedule: '0 0 29 2 *'"), entry("often", "echo ran; " + IDLE, "schedule: '* * * * *'")).ok();
+        deploy("", entry("yearly", IDLE, "")).ok();
+ deploy("", entry("yearly", "echo ran", "schedule: '0 0 29 2 *'"), entry("often", "echo ran; " + IDLE, "schedule: '* * * * *'")).ok();
 
         user.await("/events?name=often", "", "scheduled run started");
 
         assertEquals("often", running());
         assertEquals("", user.out("logs yearly"));
+ user.out("start yearly");
+ user.await("/vms/yearly/logs", "", "ran");
         user.out("deployment stop app");
         assertTrue(Picture.of(cluster.registry("node-1").now()).all(Kind.SCHEDULES).get("app").suspended());
     }

@@ -13,7 +13,7 @@ import org.agrona.DirectBuffer;
  * appends to it.
  */
 final class TargetLog implements AutoCloseable {
-    /** Twice the size limit of a serial log. */
+    /** A little more than the largest serial log. */
     static final long MAX_BYTES = SerialLog.MAX_LIMIT + (4L << 20);
 
     private final FileChannel file;

@@ -237,8 +237,7 @@ public final class BackupRestorer {
                 failures.put("volume " + name, Causes.text(e));
             }
         });
-        RestoreOrder order = new RestoreOrder(backup.vms(), this::status);
- order.run(stage -> addVms(stage, true))
+        new RestoreOrder(backup.vms(), this::status).run(stage -> addVms(stage, true))
                 .forEach((vm, why) -> failures.put("VM " + vm, why));
         if (!failures.isEmpty()) {
             StringBuilder message = new StringBuilder(
@@ -257,15 +256,20 @@ public final class BackupRestorer {
         await(catalog.change(
                 "finishing a restore",
                 picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(startedSetting())), null)));
- Map<String, String> crashed = order.crashed();
- if (!crashed.isEmpty()) {
-   throw new ClusterException(ErrorCode.REFUSED, "the whole backup was restored, but these VMs do not run:"
-      + crashed.entrySet().stream().map(vm -> "\n" + vm.getKey() + ": " + vm.getValue()).collect(Collectors.joining()));
- }
  return result(List.of());
-    }
+}
 
-    /** Volumes that shared a host share one again, because a VM may use several of them. */
+/** Fails if a service has crashed after {@link #run}. */
+void requireRunning() {
+ Map<String, String> crashed = new RestoreOrder(backup.vms(), this::status).crashed();
+ if (!crashed.isEmpty()) {
+   throw new ClusterException(ErrorCode.REFUSED, "the restore has finished, but these VMs do not run:"
+      + crashed.entrySet().stream().map(vm -> "\n" + vm.getKey() + ": " + vm.getValue()).collect(Collectors.joining())
+      + warnings.stream().map(warning -> "\nwarning: " + warning).collect(Collectors.joining()));
+ }
+}
+
+/** Volumes that shared a host share one again, because a VM may use several of them. */
     private void assignHosts() {
         Picture picture = current();
         List<String> usable = picture.living().stream()

@@ -1,4 +1,6 @@
 package dev.stardust.ops.backup;
+import java.util.Optional;
+import dev.stardust.vm.spec.SharedMount;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -50,7 +52,8 @@ final class RenamedDeployment {
         original.keys(Kind.SECRETS, Kind.SECRET_VERSIONS)
                 .forEach(key -> entries.put(key, original.entries().get(key)));
         entries.put(Kind.DEPLOYMENTS.key(name), original.entries().get(Kind.DEPLOYMENTS.key(oldName)));
-        warnings.addAll(original.warnings());
+        Optional.ofNullable(original.entries().get(Kind.SCHEDULES.key(oldName))).ifPresent(value -> entries.put(Kind.SCHEDULES.key(name), value));
+warnings.addAll(original.warnings());
         if (!original.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("the persistent memory of a copy starts empty");
         }
@@ -114,6 +117,7 @@ final class RenamedDeployment {
                 .id(null)
                 .spread(vm.spread() == null ? null : vm.spread().replaceFirst("^[^/]*", name))
                 .networks(vm.networks().stream().map(this::copy).toList())
+.extras(vm.extras().withShares(vm.extras().shares().stream().map(share -> new SharedMount(renamed(share.volume()), renamed(share.server()), share.path(), share.subpath(), share.readOnly(), share.populate())).toList()))
                 .build()
                 .withRegions(null)
                 .withVolumes(vm.extras().volumes().stream()

@@ -1,4 +1,5 @@
 package dev.stardust.ops.backup;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.deploy.StartGate;
 import java.util.function.Supplier;
 
@@ -139,9 +140,13 @@ final class RestoreOrder {
         long beganMs = nowMs();
         services.forEach(vm -> watch(vm.spec().name(), () -> new StartGate(vm.spec(), BOOT_S, beganMs)::observe).ifPresent(why -> failures.put(vm.spec().name(), why)));
         if (!services.isEmpty() && RetryPolicy.everyMs(StartGate.SETTLE.toMillis()).start().pause()) {
-            services.stream().map(vm -> vm.spec().name()).forEach(name -> status.apply(name).flatMap(StartGate::crash).ifPresent(why -> failures.put(name, withHint(name, why))));
-        }
-        return failures;
+            long deadlineMs = nowMs() + StartGate.SHUTDOWN.toMillis();
+ services.stream().map(vm -> vm.spec().name()).forEach(name -> watch(name, () -> (view, nowMs) -> view != null && StartGate.isExiting(view) && nowMs < deadlineMs
+     ? Optional.empty()
+     : Optional.of(Optional.ofNullable(view).flatMap(StartGate::crash).map(why -> VmReply.failed(name, ErrorCode.REFUSED, why)).orElse(VmReply.done(name))))
+   .ifPresent(why -> failures.put(name, why)));
+}
+return failures;
     }
 
     private static String withHint(String name, String why) {

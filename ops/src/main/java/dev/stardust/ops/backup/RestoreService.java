@@ -89,6 +89,7 @@ public final class RestoreService {
         if (request.download() && only == null) {
             bucketTier.download(source, job::progress);
         }
+restorer.requireRunning();
         return result;
     }
 }

@@ -1,4 +1,5 @@
 package dev.stardust.ops.deployment;
+import dev.stardust.ops.compose.Binds;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.membership.Hosts;
@@ -184,11 +185,18 @@ public record DeploymentChanges(
                         "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number)
                                 + ": see 'stardust deployment history " + name + "'");
             }
-            return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
+            requireSameBinds(all.get(wanted), all.lastEntry().getValue(), wanted);
+return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
     }
 
-    /**
+    private static void requireSameBinds(Revision wanted, Revision current, int number) {
+ if (current.packed() != null && !Binds.rememberedIn(wanted.text()).equals(Binds.rememberedIn(current.text()))) {
+   throw new ClusterException(ErrorCode.CONFLICT, "cannot roll back to revision " + number + ": it was deployed with other --binds, so its services would see outdated files. Deploy the earlier Compose file instead");
+ }
+}
+
+/**
      * Returns the latest revision that differs from the current one, or null. A rolled-back update repeats a revision.
      */
     static Integer previousRevision(NavigableMap<Integer, Revision> all) {

@@ -52,21 +52,28 @@ public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDe
         List<Vms.Vm> services = services(done).stream()
                 .filter(vm -> StartGate.applies(specOf(vm)))
                 .toList();
-        boolean started = services.stream().anyMatch(vm -> vm.uptimeMs() != null && vm.uptimeMs() <= elapsedMs);
-        return !started
-                ? CompletableFuture.completedStage(done)
-                : Hosts.later(
-                        StartGate.SETTLE, () -> check(done, services, vm -> look(vm).thenApply(view -> view.flatMap(StartGate::crash))));
+        boolean untouched = restarted(done).isEmpty() && services.stream().allMatch(vm -> vm.uptimeMs() != null && vm.uptimeMs() > elapsedMs);
+ return untouched || services.isEmpty() ? CompletableFuture.completedStage(done)
+   : Hosts.later(StartGate.SETTLE, () -> check(done, services, vm -> crashOf(vm, nowMs() + StartGate.SHUTDOWN.toMillis())));
+}
+
+private CompletionStage<Optional<String>> crashOf(Vms.Vm vm, long deadlineMs) {
+ return look(vm).thenCompose(view -> view.filter(StartGate::isExiting).isPresent() && nowMs() < deadlineMs
+    ? Hosts.later(POLL, () -> crashOf(vm, deadlineMs))
+    : CompletableFuture.completedStage(view.flatMap(StartGate::crash)));
+}
+
+private static Set<String> restarted(Plan done) {
+ return done.changes().stream()
+                .filter(change -> !change.change().equals(VmChange.Kind.SAME.label()) && !change.change().equals("live"))
+                .map(Change::vm)
+                .collect(Collectors.toSet());
 }
 
 /** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
     public CompletionStage<Plan> awaitHealthy(Plan done) {
-        Set<String> restarted = done.changes().stream()
-                .filter(change -> !change.change().equals(VmChange.Kind.SAME.label())
-                        && !change.change().equals("live"))
-                .map(Change::vm)
-                .collect(Collectors.toSet());
-        return check(done, services(done), vm -> {
+        Set<String> restarted = restarted(done);
+return check(done, services(done), vm -> {
             int restarts = restarted.contains(vm.name()) || vm.restarts() == null ? 0 : vm.restarts();
             CompletableFuture<Optional<String>> result = new CompletableFuture<>();
             poll(vm, HealthGate.untilVerdict(specOf(vm), StartGate.BOOT_S, STABLE_S, nowMs(), restarts), result);

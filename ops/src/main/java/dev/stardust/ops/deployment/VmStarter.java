@@ -1,4 +1,6 @@
 package dev.stardust.ops.deployment;
+import java.util.Map;
+import dev.stardust.vm.catalog.Revision;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -108,7 +110,7 @@ public record VmStarter(
                     OneOffVm vm = OneOffVm.of(picture, request, job.caller());
                     return vms.list()
                             .thenApply(all -> new DeploymentSpec(vm.deployment(), List.of(vm.spec(all))))
-                            .thenCompose(spec -> resolver.resolved(spec, "", host, null, vm.revision(), job.caller()));
+                            .thenCompose(spec -> resolver.resolved(spec, "", vm.hostOr(host), null, vm.revision(), job.caller()));
                 })
                 .thenCompose(wanted -> submit(
                         "",
@@ -234,13 +236,23 @@ public record VmStarter(
                         },
                         () -> isStored(deployment, decision.decided().id()))
                 .thenCompose(done -> vms.list())
-                .thenApply(all -> withVms(accepted, all, withHold(deployment, news.get())))
+                .thenApply(all -> withVms(accepted, all, withSurplus(deployment, withHold(deployment, news.get()))))
                 .thenCompose(plan -> deployment.isEmpty()
                         ? CompletableFuture.completedStage(plan)
                         : checks().requireUp(plan, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs)));
     }
 
-    private List<String> withHold(String deployment, List<String> news) {
+    /** Adds a line for each VM that is no longer wanted, but keeps its successor from failing over. */
+private List<String> withSurplus(String deployment, List<String> news) {
+ Picture picture = catalog.get().now();
+ Map.Entry<Integer, Revision> last = deployment.isEmpty() ? null : Revision.all(picture, deployment).lastEntry();
+ List<String> sharing = last == null ? List.of() : picture.index().vmsOf(deployment).stream()
+     .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null && picture.usersOf(volume.name()).size() > 1)).toList();
+ return sharing.isEmpty() ? news : Stream.concat(Stream.ofNullable(news).flatMap(List::stream),
+     sharing.stream().filter(last.getValue().vmNames().negate()).map(vm -> "warning: the VM that has taken over a volume of " + vm + " cannot fail over until you run 'stardust rm " + vm + "'")).toList();
+}
+
+private List<String> withHold(String deployment, List<String> news) {
         boolean held = RolloutEntry.held(catalog.get().now(), deployment).isPresent();
         return !held
                 ? news

@@ -158,8 +158,7 @@ public final class DeploymentPlan {
         if (!options.back()) {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
         }
-        if (options.scales()) {
-            ApplicationPlan.requireNotHalted(picture, deployment);
+        if (!options.scaled().isEmpty()) { ApplicationPlan.requireNotHalted(picture, deployment);
         }
         if (options.partial()) {
             ApplicationPlan.requireCurrent(picture, deployment, options.revision());

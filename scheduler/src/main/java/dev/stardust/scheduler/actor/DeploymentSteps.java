@@ -226,8 +226,8 @@ final class DeploymentSteps {
 
     private Phase following() {
         return switch (phase) {
-            case UNMOUNTING -> failures.isEmpty() ? Phase.RELEASING : Phase.REMOVING;
-            case RELEASING -> failures.isEmpty() ? Phase.STARTING : Phase.REMOVING;
+            case UNMOUNTING -> failures.isEmpty() ? Phase.RELEASING : undo(false);
+ case RELEASING -> failures.isEmpty() ? Phase.STARTING : undo(false);
             case RETURNING -> Phase.GOING_BACK;
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : afterFailure();
             case CHANGING -> isStepwise() && !failures.isEmpty() ? afterFailure() : afterStage();
@@ -262,7 +262,11 @@ final class DeploymentSteps {
                     + " is halted: the VMs that it has not reached are unchanged";
             return Phase.ENDED;
         }
-        rolledBack = phase == Phase.CHANGING || !changed.isEmpty();
+        return undo(phase == Phase.CHANGING);
+}
+
+private Phase undo(boolean wasChanging) {
+ rolledBack = wasChanging || !changed.isEmpty();
         return rolledBack ? Phase.RETURNING : Phase.REMOVING;
     }
 

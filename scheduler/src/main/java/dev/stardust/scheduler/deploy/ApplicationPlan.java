@@ -64,7 +64,7 @@ public final class ApplicationPlan {
                 .isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot scale or start deployment " + deployment
+                    "cannot scale, start or partly change deployment " + deployment
                             + ": its last deploy has halted. Deploy a working file, or run 'stardust deployment rollback "
                             + deployment + "' first");
         }

@@ -42,7 +42,7 @@ public final class DueJobs {
                 long lastS = before.checkedS().getOrDefault(vm, now.getEpochSecond());
                 Instant from = Instant.ofEpochSecond(
                         Math.max(lastS, now.minus(CATCH_UP).getEpochSecond()));
-                boolean runs = picture.goingTo(vm).isEmpty()
+                boolean runs = picture.goingTo(vm).isEmpty() && canStart(picture, vm)
                         && schedule.nextAfter(from)
                                 .filter(next -> !next.isAfter(now))
                                 .isPresent();
@@ -62,4 +62,8 @@ public final class DueJobs {
                 List.of(Kind.SCHEDULES.put(deployment, new ScheduleEntry(false, checked))),
                 due);
     }
+
+private static boolean canStart(Picture picture, String vm) {
+ return picture.find(Kind.PLACEMENTS, vm).filter(place -> picture.living().contains(place.host()) || picture.hasKilled(place.host(), vm)).isPresent();
+}
 }

@@ -19,6 +19,9 @@ public final class StartGate {
 /** A command that fails at once has exited after this time. */
 public static final Duration SETTLE = Duration.ofMillis(500);
 
+/** How long to wait for a VM to stop after its command has exited. */
+public static final Duration SHUTDOWN = Duration.ofSeconds(30);
+
     /** The exit codes for a failed set-up, a program that cannot be executed, and one that does not exist. */
     private static final Set<Integer> NOT_STARTED = Set.of(125, 126, 127);
 
@@ -49,6 +52,9 @@ public StartGate(ResolvedSpec vm, int bootS, long nowMs) {
 public static Optional<String> crash(VmView view) {
   return couldNotStart(view) || (isDown(view) && !view.toRun() && !hasCompleted(view)) ? Optional.of("it exited: " + view.reason()) : Optional.empty();
 }
+
+/** Whether the VM's command has exited, but {@link #crash} cannot tell the outcome yet. */
+public static boolean isExiting(VmView view) { return view.in(VmState.STOPPING) && view.exitCode() != null; }
 
 /** Whether the VM is down without a failure. */
 public static boolean hasCompleted(VmView view) {

@@ -1,4 +1,5 @@
 package dev.stardust.scheduler.deploy;
+import dev.stardust.vm.catalog.Placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import dev.stardust.vm.catalog.ScheduleEntry;
@@ -24,7 +25,7 @@ class DueJobsTest {
     private static Picture deployed(String entry) {
         VmSpec spec = DeploymentSpec.parse("app.yaml", "name: app\nvms: [" + entry + "]").vms().get(0);
         VmEntry vm = VmEntry.of(spec, ResolvedSpec.builder().name(spec.name()).boot(spec.boot()).build(), "app", "");
-        return Picture.of(RegistryState.EMPTY).with(List.of(Kind.VMS.put(spec.name(), vm)));
+        return Picture.of(RegistryState.EMPTY).with(List.of(Kind.VMS.put(spec.name(), vm), Kind.PLACEMENTS.put(spec.name(), new Placement("a", 1)), Kind.ALIVE.put("a", "boot")));
     }
 
     /** Each call stands for another leader, which knows only the cluster state. */
@@ -45,6 +46,15 @@ class DueJobsTest {
     }
 
     @Test
+void aRunWaitsForAHostThatReboots() {
+ claimAt(Duration.ZERO);
+ picture = picture.with(List.of(Kind.ALIVE.delete("a")));
+ assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
+ picture = picture.with(List.of(Kind.ALIVE.put("a", "next boot")));
+ assertEquals(List.of("report"), claimAt(Duration.ofMinutes(35)));
+}
+
+@Test
     void onlyARecentMissedRunIsMadeUp() {
         claimAt(Duration.ZERO);
         assertEquals(List.of(), claimAt(Duration.ofHours(2)));

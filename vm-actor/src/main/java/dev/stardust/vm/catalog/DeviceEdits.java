@@ -44,11 +44,8 @@ public final class DeviceEdits {
             throw cannotAdd(
                     ErrorCode.REFUSED, vm, "a mount needs a Linux image with the guest agent. Add a disk instead");
         }
-        List<String> paths = Stream.concat(
-                        vm.extras().volumes().stream().map(VolumeMount::path),
-                        vm.extras().folders().stream().map(FolderMount::path))
-                .toList();
-        requireBelow(vm, paths.size(), VmLimits.MAX_MOUNTS, "volumes and host directories");
+        List<String> paths = vm.extras().mountPoints();
+requireBelow(vm, paths.size(), VmLimits.MAX_MOUNTS, "volumes and host directories");
         Set<String> tmpfs = vm.workload() == null || vm.workload().guest().tmpfs() == null
                 ? Set.of()
                 : vm.workload().guest().tmpfs().keySet();

@@ -393,4 +393,7 @@ public record Extras(
                     log);
         }
     }
+
+/** Internal: not part of the supported API. */
+public Extras withShares(List<SharedMount> others) { return toBuilder().shares(others).build(); }
 }

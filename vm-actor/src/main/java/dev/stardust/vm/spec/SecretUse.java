@@ -30,7 +30,7 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
     /** Where a value is mounted. The mode and the owner apply to a file; those in a directory are kept. */
     public record GuestFile(String path, int mode, int uid, int gid) {}
 
-    /** Parses a match of {@link #REFERENCE}. */
+    /** Creates a use of a single value. */
     public SecretUse(String secret, String version, String name, GuestFile file) {
         this(secret, version, name, file, null);
     }
@@ -39,7 +39,8 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
         return new SecretUse(secret, version, null, null, true);
     }
 
-    static SecretUse of(String reference, String name, GuestFile file) {
+    /** Parses a match of {@link #REFERENCE}. */
+static SecretUse of(String reference, String name, GuestFile file) {
         String[] parts = reference.split("@", 2);
         return new SecretUse(parts[0], parts.length == 1 ? null : parts[1], name, file);
     }
