@@ -108,8 +108,8 @@ final class TranslationTest {
                 web.networks().get(0).cluster().ports().toString());
         assertEquals(true, web.rules().freshDisk());
         assertTrue(vms.get("my-app-setup").rules().has(Startup.Role.JOB));
-        assertEquals(
-                List.of("sh", "-c", "ls"), vms.get("my-app-setup").workload().command());
+        assertEquals(List.of("sh", "-c"), vms.get("my-app-setup").workload().command());
+        assertEquals(List.of("ls"), vms.get("my-app-setup").workload().args());
         assertEquals(
                 new HealthCheck(List.of("/bin/sh", "-c", "pg_isready"), 30, 30, 3, 90, false),
                 db.workload().health());
@@ -230,7 +230,7 @@ final class TranslationTest {
         DirectoryValue.validate(translation.values().iterator().next().read());
         assertEquals(Set.of(directory.resolve("new")), translation.directories());
         assertEquals(1, translation.limits().size());
-        assertContains(translation.limits(), "pinned cannot migrate or fail over", "'pinned-data:/data'");
+        assertContains(translation.limits(), "pinned cannot migrate or fail over", "'--binds volumes'");
     }
 
     @Test
@@ -258,7 +258,6 @@ final class TranslationTest {
                 "compose.yaml:5:5: services.a.network_mode: this cannot work",
                 "compose.yaml:6:15: services.a.volumes: this cannot work in Stardust: there is no Docker socket",
                 "compose.yaml:7:5: services.a.enviroment: unknown key, or not allowed here; did you mean environment?",
-                "compose.yaml:10:15: services.b.volumes: this cannot work in Stardust: a and b share the volume data",
                 "did you mean interval?");
         assertRefused(
                 "services:\n  a:\n    image: a\n    x-stardust: {priorty: 1}",
