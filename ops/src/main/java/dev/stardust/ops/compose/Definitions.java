@@ -14,7 +14,7 @@ final class Definitions {
         Value external = definition.get("external");
         String name = definition
                 .get("name")
-                .string(external.entries == null ? null : external.get("name").string(null));
+                .setting(external.entries == null ? null : external.get("name").setting(null));
         return name == null && isExternal(definition) ? key : name;
     }
 }

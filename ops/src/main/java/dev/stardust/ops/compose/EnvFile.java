@@ -1,6 +1,7 @@
 package dev.stardust.ops.compose;
 
 import dev.stardust.vm.spec.Node.Position;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
@@ -39,6 +40,25 @@ final class EnvFile {
             UnaryOperator<String> outer,
             Map<String, Value> into) {
         new EnvFile(file, text).read(interpolation, outer, into);
+    }
+
+    /** Adds the variables of a file with {@code format: raw}, whose values have no quotes, comments or references. */
+    static void readRaw(String file, String text, UnaryOperator<String> outer, Map<String, Value> into) {
+        List<String> lines = text.lines().map(String::stripLeading).toList();
+        for (int i = 0; i < lines.size(); i++) {
+            if (lines.get(i).isEmpty() || lines.get(i).startsWith("#")) {
+                continue;
+            }
+            String[] parts = lines.get(i).split("=", 2);
+            Value variable = Value.text(new Position(file, i + 1, 1), parts.length > 1 ? parts[1] : outer.apply(parts[0]));
+            if (!parts[0].matches("\\S+")) {
+                throw variable.error("expected NAME=VALUE, with a name that has no spaces");
+            }
+            variable.template = "";
+            if (!variable.isNull()) {
+                into.put(parts[0], variable);
+            }
+        }
     }
 
     private void read(Interpolation interpolation, UnaryOperator<String> outer, Map<String, Value> into) {

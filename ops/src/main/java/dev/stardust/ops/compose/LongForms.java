@@ -10,6 +10,7 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Rewrites the short forms of a Compose file, and makes its paths absolute. A list whose items have an identity becomes a map by
@@ -22,6 +23,9 @@ final class LongForms {
     private static final int MAX_PORT = 65_535;
     private static final int MAX_PORTS = 20_000;
 
+    /** The key of a mount that holds an option of its short form which Compose does not know. */
+    static final String UNKNOWN_OPTION = "x-stardust-unknown-option";
+
     private final Path directory;
     private final Path limit;
     private final String home;
@@ -30,8 +34,8 @@ final class LongForms {
     /**
      * @param directory the base of relative paths
      * @param home the user's home directory, or null
+     * @param limit the directory that all paths must lie in, or null
      */
-    /** @param limit the directory that all paths must lie in, or null */
     LongForms(Path directory, String home, Path limit) {
         this.limit = limit;
         this.directory = directory;
@@ -62,12 +66,12 @@ final class LongForms {
     }
 
     private void service(Value service) {
-        List.of("environment", "labels", "sysctls").forEach(key -> rewrite(service, key, pairs -> pairs(pairs, "=")));
-        rewrite(service, "extra_hosts", hosts -> pairs(hosts, "[=:]"));
+        List.of("environment", "labels", "sysctls").forEach(key -> rewrite(service, key, LongForms::pairs));
+        rewrite(service, "extra_hosts", LongForms::hosts);
         List.of("command", "entrypoint")
                 .forEach(key -> rewrite(service, key, words -> words.text == null ? words : ShellWords.split(words)));
         List.of("tmpfs", "dns", "dns_search", "env_file")
-                .forEach(key -> rewrite(service, key, one -> one.text == null ? one : one.newList(List.of(one))));
+                .forEach(key -> rewrite(service, key, one -> one.text == null ? one : one.newList(one.isEmpty() ? List.of() : List.of(one))));
         rewrite(
                 service,
                 "env_file",
@@ -108,7 +112,7 @@ final class LongForms {
                 service.get("build"),
                 "context",
                 context -> context.string().matches("(\\w+://|git@).*") ? context : absolute(context));
-        List.of("args", "labels").forEach(key -> rewrite(service.get("build"), key, pairs -> pairs(pairs, "=")));
+        List.of("args", "labels").forEach(key -> rewrite(service.get("build"), key, LongForms::pairs));
         rewrite(
                 service.get("healthcheck"),
                 "test",
@@ -130,12 +134,28 @@ final class LongForms {
         return all;
     }
 
-    private static Value pairs(Value pairs, String separator) {
+    private static Value pairs(Value pairs) {
         return pairs.items == null
                 ? pairs
                 : keyed(pairs, (item, all) -> {
-                    String[] parts = item.string().split(separator, 2);
+                    String[] parts = item.string().split("=", 2);
                     all.put(parts[0], item.newPart(parts.length == 1 ? null : parts[1]));
+                });
+    }
+
+    /** A list can give a host several addresses. */
+    private static Value hosts(Value hosts) {
+        return hosts.items == null
+                ? hosts
+                : keyed(hosts, (item, all) -> {
+                    String[] parts = item.string().split("[=:]", 2);
+                    all.merge(
+                            parts[0],
+                            item.newPart(parts.length == 1 ? null : parts[1]),
+                            (earlier, later) -> earlier.newList(Stream.concat(
+                                            earlier.items == null ? Stream.of(earlier) : earlier.children(),
+                                            Stream.of(later))
+                                    .toList()));
                 });
     }
 
@@ -160,10 +180,10 @@ final class LongForms {
                 throw item.error("a file cannot have more than " + MAX_PORTS + " ports");
             }
             all.put(
-                    port.get("host_ip").string("0.0.0.0") + ":"
+                    port.get("host_ip").setting("0.0.0.0") + ":"
                             + port.get("published").string("") + ":"
                             + port.get("target").string() + "/"
-                            + port.get("protocol").string("tcp"),
+                            + port.get("protocol").setting("tcp"),
                     port);
         }
     }
@@ -237,7 +257,7 @@ final class LongForms {
                 case "cached", "delegated", "consistent" -> mount.put("consistency", option);
                 case "shared", "rshared", "slave", "rslave", "private", "rprivate" ->
                     options.put("propagation", option);
-                default -> throw item.error("unknown option of a volume: use ro, rw or nocopy");
+                default -> mount.put(UNKNOWN_OPTION, option);
             }
         }
         return mount.put(bind ? "bind" : "volume", options);
@@ -245,7 +265,7 @@ final class LongForms {
 
     private static void addFile(Value item, String base, Map<String, Value> all) {
         Value use = item.text == null ? item : item.newMap().put("source", item);
-        String target = use.get("target").string(use.get("source").string());
+        String target = use.get("target").setting(use.get("source").string());
         target = clean(target.startsWith("/") ? target : base + target);
         all.put(target, use.put("target", target));
     }

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 
 /** A Compose project after interpolation, {@code include}, {@code extends}, overrides, profiles and {@code env_file}. */
 final class Project {
@@ -111,7 +112,7 @@ final class Project {
         return Overrides.ofFile(all, file);
     }
 
-    /** Gives a service the mounts of those in its {@code volumes_from}. */
+    /** Gives a service the mounts of those in its {@code volumes_from}, and lets it start after them. */
     private void inheritMounts(String key, List<String> chain) {
         Value service = services().get(key);
         List<Value> sources = service.get("volumes_from").list();
@@ -119,12 +120,17 @@ final class Project {
         chain.add(key);
         for (Value source : sources) {
             String[] parts = source.string().split(":", 2);
+            if (parts[0].equals("container") && !services().containsKey(parts[0])) {
+                throw source.error(
+                        "this cannot work in Stardust: there are no Docker containers. Name a service of this project, or mount an external volume");
+            }
             if (!services().containsKey(parts[0])
                     || chain.contains(parts[0])
                     || (parts.length > 1 && !parts[1].matches("ro|rw"))) {
                 throw source.error("expected another service of this project, as NAME or NAME:ro, without a cycle");
             }
             inheritMounts(parts[0], new ArrayList<>(chain));
+            service.get("depends_on").entries.putIfAbsent(parts[0], source.newMap().put("condition", "service_started"));
             findings.warn(
                     source.at,
                     "services." + key + ".volumes_from",
@@ -303,21 +309,20 @@ final class Project {
         Map<String, Value> own = new LinkedHashMap<>(service.get("environment").map());
         own.replaceAll((key, value) -> value.isNull() ? inherited(key, value) : value.newPart(value.string()));
         Value all = service.has("environment") ? service.get("environment").newMap() : service.newMap();
+        UnaryOperator<String> outer =
+                key -> variables.containsKey(key) || !own.containsKey(key) ? variables.get(key) : own.get(key).text;
         for (Value file : service.get("env_file").map().values()) {
-            if (file.has("format")) {
-                throw file.error(
-                        "the format of an env_file cannot be chosen: remove 'format', and put its values in single quotes");
+            String format = file.get("format").setting("");
+            if (!format.matches("(raw)?")) {
+                throw file.error("there is no such format of an env_file: use 'format: raw', or remove 'format'");
             }
             if (file.get("required").flag(true) || Files.exists(Path.of(file.get("path").text))) {
                 Path path = existing(file.get("path"));
-                EnvFile.read(
-                        shown(path),
-                        options.reader().apply(path),
-                        interpolation,
-                        key -> variables.containsKey(key) || !own.containsKey(key)
-                                ? variables.get(key)
-                                : own.get(key).text,
-                        all.entries);
+                if (format.isEmpty()) {
+                    EnvFile.read(shown(path), options.reader().apply(path), interpolation, outer, all.entries);
+                } else {
+                    EnvFile.readRaw(shown(path), options.reader().apply(path), outer, all.entries);
+                }
             }
         }
         all.entries.putAll(own);

@@ -21,7 +21,7 @@ final class Quantities {
 
     /** Returns 0 for a missing value. */
     static int seconds(Value duration) {
-        String text = duration.string("0");
+        String text = duration.setting("0").replace("µs", "us");
         BigDecimal sum = BigDecimal.ZERO;
         Matcher part = PERIOD.matcher(text);
         for (int at = 0; at < text.length() && !text.equals("0"); at = part.end()) {
@@ -35,7 +35,7 @@ final class Quantities {
 
     /** Returns 0 for a missing value. A number without a unit means bytes. */
     static int mib(Value size) {
-        Matcher form = SIZE.matcher(size.string("0").toLowerCase(Locale.ROOT));
+        Matcher form = SIZE.matcher(size.setting("0").toLowerCase(Locale.ROOT));
         if (!form.matches()) {
             throw size.error("expected a size like 512m or 2g");
         }
@@ -46,10 +46,10 @@ final class Quantities {
 
     /** Returns 0 for a missing value. */
     static int cpus(Value count) {
-        if (!count.string("0").matches(NUMBER)) {
+        if (!count.setting("0").matches(NUMBER)) {
             throw count.error("expected a number of CPUs like 2 or 0.5");
         }
-        return whole(new BigDecimal(count.string("0")));
+        return whole(new BigDecimal(count.setting("0")));
     }
 
     private static int whole(BigDecimal number) {

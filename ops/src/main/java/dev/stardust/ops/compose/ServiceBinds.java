@@ -28,13 +28,9 @@ final class ServiceBinds {
         Path source = Path.of(mount.get("source").text);
         String target = mount.get("target").text;
         Optional<Path> written = uses.writtenAround(source);
+        boolean creates = mount.get("bind").get("create_host_path").flag(false);
         requireUsable(
-                mount,
-                source,
-                written.isPresent()
-                        && (readOnly
-                                || mount.get("bind").get("create_host_path").flag(false)
-                                || uses.becomesVolume(written.get())));
+                mount, source, creates || (written.isPresent() && (readOnly || uses.becomesVolume(written.get()))));
         try {
             if (Files.isRegularFile(source)) {
                 written.ifPresent(directory -> warn(
@@ -54,7 +50,6 @@ final class ServiceBinds {
     }
 
     private void requireUsable(Value mount, Path source, boolean isCreated) {
-        mount.get("bind").get("create_host_path").flag(false);
         if (source.toString().matches(".*/(docker|podman|containerd)\\.sock")) {
             throw mount.error(
                     "this cannot work in Stardust: there is no Docker socket. Remove the mount, and configure the service with the names of the others, or use Stardust's API");
@@ -77,7 +72,9 @@ final class ServiceBinds {
             addHostDirectory(vm, mount, source, target, true);
             return;
         }
-        if (DirectoryValue.fits(source)) {
+        if (Files.notExists(source)) {
+            addMissing(vm, service, mount, source);
+        } else if (DirectoryValue.fits(source)) {
             vm.get("files").items.add(files.copy(vm, service, mount, source, true));
         } else {
             warn(
@@ -91,6 +88,20 @@ final class ServiceBinds {
         }
         inner.forEach(directory ->
                 addDirectory(vm, mount, directory, directory, target + "/" + source.relativize(directory), true));
+    }
+
+    /** Docker creates an empty directory. A missing system path is usually a file, such as /etc/timezone, which a directory cannot cover. */
+    private void addMissing(Value vm, String service, Value mount, Path source) {
+        boolean system = uses.isOfSystem(source);
+        warn(
+                service,
+                mount,
+                project.shown(source) + " does not exist, so "
+                        + (system ? "it is not mounted" : "the service gets an empty directory")
+                        + ". Create it, or correct the path");
+        if (!system) {
+            vm.get("files").items.add(files.emptyDirectory(mount));
+        }
     }
 
     /** @param root the directory that holds {@code source}, and that may become a volume */

@@ -46,15 +46,15 @@ final class ServiceEntry {
         vm = service.newMap().put("name", translation.entries.get(name));
     }
 
-    /** Returns a null value for a service that does not set the number of its replicas. */
+    /** Returns an empty value for a service that does not set the number of its replicas. */
     static Value replicas(Value service) {
         Value scale = service.get("scale");
-        return service.get("deploy").has("replicas") ? service.get("deploy").get("replicas") : scale;
+        return either(service.get("deploy").get("replicas"), scale);
     }
 
     /** A count would give a single replica another volume than the service has without it. */
     static boolean hasCount(Value service) {
-        return !replicas(service).isNull()
+        return !replicas(service).isEmpty()
                 && (replicas(service).number(1) != 1
                         || service.get("volumes")
                                 .children()
@@ -90,6 +90,7 @@ final class ServiceEntry {
                     "deploy",
                     "deploy.resources",
                     "deploy.resources.limits",
+                    "deploy.resources.reservations",
                     "deploy.restart_policy");
         });
         return vm;
@@ -98,19 +99,23 @@ final class ServiceEntry {
     private void image() {
         Value image = service.get("image");
         Value policy = service.get("pull_policy");
-        String chosen = policy.string("missing").replace("if_not_present", "missing");
+        String chosen = policy.setting("missing").replace("if_not_present", "missing");
         if (!chosen.matches("missing|always|never|build")) {
             findings.warn(policy.at, path + ".pull_policy", "has no effect: use always, missing, never or build");
             chosen = "missing";
+        } else if (chosen.equals("always") && service.has("build")) {
+            findings.warn(policy.at, path + ".pull_policy", "has no effect: a service with 'build' is never pulled");
+        } else if (chosen.equals("build") && !service.has("build")) {
+            findings.warn(policy.at, path + ".pull_policy", "has no effect: the service has no 'build'");
         }
         requireLinux();
-        if (image.isNull() && !service.has("build")) {
+        if (image.isEmpty() && !service.has("build")) {
             throw service.error("a service needs 'image' or 'build'");
         }
         Value inCluster;
         try {
             inCluster = image.newScalar(
-                    image.isNull()
+                    image.isEmpty()
                             ? translation.name + "-" + vm.get("name").text
                             : translation.imageName(Reference.parse(image.string(), "docker.io")));
         } catch (ClusterException e) {
@@ -118,7 +123,7 @@ final class ServiceEntry {
         }
         translation.images.add(new ServiceImage(
                 name,
-                image.string(null),
+                image.setting(null),
                 service.has("build") ? build(service.get("build")) : null,
                 chosen,
                 inCluster));
@@ -128,13 +133,13 @@ final class ServiceEntry {
     private void requireLinux() {
         Value platform = service.get("platform");
         Value runtime = service.get("runtime");
-        if (!platform.string("linux").matches("linux(/(amd64|x86_64)(/v[1-4])?)?")) {
+        if (!platform.setting("linux").matches("linux(/(amd64|x86_64)(/v[1-4])?)?")) {
             findings.refuse(
                     platform.at,
                     path + ".platform",
                     "this cannot work in Stardust: it runs linux/amd64 images. Use such an image");
         }
-        if (!runtime.string("runc").matches("runc|crun")) {
+        if (!runtime.setting("runc").matches("runc|crun")) {
             findings.refuse(
                     runtime.at,
                     path + ".runtime",
@@ -149,25 +154,28 @@ final class ServiceEntry {
                 .ifPresent(text -> options.add("--build-arg=" + key + "=" + text)));
         build.get("labels").map().forEach((key, value) -> options.add("--label=" + key + "=" + value.string("")));
         Stream.of("target", "network")
-                .filter(build::has)
+                .filter(key -> !build.get(key).isEmpty())
                 .forEach(key -> options.add("--" + key + "=" + build.get(key).string()));
         Stream.of("no_cache", "pull")
                 .filter(key -> build.get(key).flag(false))
                 .forEach(key -> options.add("--" + key.replace('_', '-')));
         return new ImageBuild(
                 build.get("context").string(translation.project.directory.toString()),
-                build.get("dockerfile").string(null),
-                build.get("dockerfile_inline").string(null),
+                build.get("dockerfile").setting(null),
+                build.get("dockerfile_inline").setting(null),
                 options);
     }
 
     private void size() {
         Value deploy = service.get("deploy");
-        if (!deploy.get("mode").string("replicated").equals("replicated")) {
-            findings.refuse(
+        String mode = deploy.get("mode").setting("replicated");
+        if (!mode.equals("replicated")) {
+            findings.warn(
                     deploy.get("mode").at,
                     path + ".deploy.mode",
-                    "this cannot work in Stardust: set 'replicas', and 'x-stardust: {placement: {apart: true}}' for one on each host");
+                    mode.endsWith("-job")
+                            ? "has no effect: use 'x-stardust: {job: true}' in the service"
+                            : "has no effect: set 'replicas', and 'x-stardust: {placement: {apart: true}}' for one on each host");
         }
         Value replicas = replicas(service);
         vm.put("pruneReplicas", true);
@@ -188,7 +196,7 @@ final class ServiceEntry {
     }
 
     private static Value either(Value first, Value second) {
-        return first.isNull() ? second : first;
+        return first.isEmpty() ? second : first;
     }
 
     /** An entry point replaces the image's arguments too, as {@code command} does in a deployment file. */
@@ -202,7 +210,8 @@ final class ServiceEntry {
                     .isEmpty()));
             Value arguments = words(entrypoint, command.list().stream());
             if (program.items.isEmpty() && arguments.items.isEmpty()) {
-                throw entrypoint.error("an empty 'entrypoint' needs a 'command'");
+                throw entrypoint.error(
+                        "this cannot work in Stardust: an empty 'entrypoint' needs a 'command'. Copy the image's CMD there");
             }
             // A one-off VM replaces only the arguments.
             vm.put("command", program.items.isEmpty() ? arguments : program)
@@ -230,12 +239,9 @@ final class ServiceEntry {
                 .put("stdin", service.get("stdin_open").flag(false) ? true : null)
                 .put("readOnly", service.get("read_only").flag(false) ? true : null);
         Value grace = service.get("stop_grace_period");
-        vm.put("stopTimeoutS", grace.isNull() ? null : grace.newScalar(Quantities.seconds(grace)));
+        vm.put("stopTimeoutS", grace.isEmpty() ? null : grace.newScalar(Quantities.seconds(grace)));
         Value hosts = service.get("extra_hosts").newMap();
-        service.get("extra_hosts")
-                .map()
-                .forEach((host, address) ->
-                        hosts.put(host, address.newScalar(address.string().replaceAll("[\\[\\]]", ""))));
+        service.get("extra_hosts").map().forEach((host, addresses) -> hosts.put(host, firstAddress(host, addresses)));
         Value labels = service.get("labels").newMap();
         service.get("labels").map().forEach((key, value) -> {
             if (VmSpec.areValidLabels(Map.of(key, value.string("")))) {
@@ -244,37 +250,50 @@ final class ServiceEntry {
                 findings.warn(
                         value.at,
                         path + ".labels",
-                        "this label is left out: its value must be one line of at most 255 characters");
+                        "this label is left out: a label needs a name of at most 128 characters without spaces, and a value of one line with at most 255 characters");
             }
         });
         vm.put("hosts", hosts.entries.isEmpty() ? null : hosts).put("labels", labels.entries.isEmpty() ? null : labels);
     }
 
+    /** Returns null for an empty list. */
+    private Value firstAddress(String host, Value addresses) {
+        List<Value> all = addresses.items == null ? List.of(addresses) : addresses.items;
+        if (all.size() > 1) {
+            findings.warn(addresses.at, path + ".extra_hosts", "only the first address of " + host + " is used");
+        }
+        return all.isEmpty() ? null : all.get(0).newScalar(all.get(0).string().replaceAll("[\\[\\]]", ""));
+    }
+
     private void restart() {
         Value restart = service.get("restart");
         Value policy = service.get("deploy").get("restart_policy");
-        String chosen = restart.string("no").replaceFirst("^false$", "no");
+        String chosen = restart.setting("no").replaceFirst("^false$", "no").replaceFirst("^on-failure:0$", "on-failure");
         if (!policy.isNull()) {
             int attempts = policy.get("max_attempts").number(0);
-            if (attempts > 0 && policy.get("condition").string("any").equals("any")) {
+            if (attempts > 0 && !policy.get("condition").setting("any").equals("on-failure")) {
                 findings.warn(
                         policy.get("max_attempts").at,
                         path + ".deploy.restart_policy.max_attempts",
                         "has no effect: it needs 'condition: on-failure'");
             }
-            chosen = switch (policy.get("condition").string("any")) {
+            chosen = switch (policy.get("condition").setting("any")) {
                 case "none" -> "no";
                 case "any" -> "always";
                 case "on-failure" -> "on-failure" + (attempts == 0 ? "" : ":" + attempts);
                 default -> throw policy.get("condition").error("expected none, on-failure or any");
             };
         }
-        if (job && chosen.equals("on-failure")) {
-            chosen += ":5";
+        Value own = service.get("x-stardust");
+        if ((job || own.has("schedule") || own.get("job").flag(false))
+                && !own.has("restart")
+                && chosen.matches("on-failure|always|unless-stopped")) {
+            chosen = "on-failure:5";
             findings.warn(
                     restart.at,
                     path + ".restart",
-                    "other services wait for this one to complete, so it is restarted at most 5 times");
+                    (job ? "other services wait for this one to complete" : "the service is a job")
+                            + ", so it is restarted only after a failure, and at most 5 times");
         }
         vm.put("job", job ? true : null).put("restart", chosen.equals("no") ? null : restart.newScalar(chosen));
     }
@@ -328,12 +347,14 @@ final class ServiceEntry {
         vm.put("health", check.get("disable").flag(false) || form.equals("NONE") || own ? null : health);
     }
 
-    private static Integer seconds(Value duration, Integer otherwise) {
+    private Integer seconds(Value duration, Integer otherwise) {
         int seconds = Quantities.seconds(duration);
+        if (seconds > MAX_CHECK_S) {
+            findings.warn(duration.at, path + ".healthcheck", "this duration is shortened to 1h, which is the limit");
+        }
         return seconds == 0 ? otherwise : Integer.valueOf(Math.min(seconds, MAX_CHECK_S));
     }
 
-    /** Replaces each value and argument that came from a variable by a reference to a secret. */
     /** Each secret costs a request and space in the VM's entry, so many variables share one. */
     private void storeTogether(Value variables) {
         Map<String, Value> external = new LinkedHashMap<>(variables.map());
@@ -361,6 +382,7 @@ final class ServiceEntry {
         return value.template != null && value.text != null && !value.text.isEmpty();
     }
 
+    /** Replaces each value and argument that came from a variable by a reference to a secret. */
     private void storeVariables() {
         storeTogether(vm.get("env"));
         if (vm.get("env").entries != null) {

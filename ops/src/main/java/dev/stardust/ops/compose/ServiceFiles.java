@@ -2,10 +2,14 @@ package dev.stardust.ops.compose;
 
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.copy.DirectoryValue;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.zip.GZIPOutputStream;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
 /** Translates secrets, configs and copied bind mounts into files that the cluster stores. */
 final class ServiceFiles {
@@ -45,6 +49,24 @@ final class ServiceFiles {
                 (Integer) status.get("gid"));
     }
 
+    Value emptyDirectory(Value mount) {
+        return mount.newMap()
+                .put("path", mount.get("target").text)
+                .put("secret", translation.stored("empty-directory", mount, true, ServiceFiles::packNothing));
+    }
+
+    /** Returns an archive like those of {@link DirectoryValue#pack}. */
+    private static byte[] packNothing() throws IOException {
+        ByteArrayOutputStream packed = new ByteArrayOutputStream();
+        try (TarArchiveOutputStream tar = new TarArchiveOutputStream(new GZIPOutputStream(packed))) {
+            TarArchiveEntry root = new TarArchiveEntry("./");
+            root.setModTime(0);
+            tar.putArchiveEntry(root);
+            tar.closeArchiveEntry();
+        }
+        return packed.toByteArray();
+    }
+
     private Value storedFile(String key, Value path) {
         Path file = project.existing(path);
         if (file.toFile().length() > DirectoryValue.MAX_BYTES) {
@@ -81,6 +103,9 @@ final class ServiceFiles {
             secret = translation.stored(key, definition.get("content"));
         } else {
             throw definition.error(source + " needs 'file', 'environment', 'content' or 'external: true'");
+        }
+        if (own != null && !Definitions.isExternal(definition)) {
+            findings.warn(definition.get("name").at, key + ".name", "has no effect: it needs 'external: true'");
         }
         vm.get("files")
                 .items

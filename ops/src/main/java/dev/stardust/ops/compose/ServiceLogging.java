@@ -7,11 +7,13 @@ record ServiceLogging(Findings findings, Value logging, String path) {
     void addTo(Value vm) {
         Value driver = logging.get("driver");
         Value options = logging.get("options");
-        if (!driver.string("local").matches("local|json-file|journald")) {
+        if (!driver.setting("local").matches("local|json-file|journald")) {
             findings.warn(
                     driver.at,
                     path + ".driver",
-                    "has no effect: use journald, and forward the logs from the hosts' journals");
+                    driver.string().equals("none")
+                            ? "has no effect: every service has a log. Limit its size with the option 'max-size'"
+                            : "has no effect: use journald, and forward the logs from the hosts' journals");
         }
         long mib = (long) Quantities.mib(
                         options.get("max-size").string("").equals("-1")
@@ -25,7 +27,7 @@ record ServiceLogging(Findings findings, Value logging, String path) {
                     "the log keeps only " + LogSettings.MOST_MIB + " MiB, which is the limit");
         }
         options.map().forEach((name, value) -> {
-            if (!value.used || (mib == 0 && name.startsWith("max-"))) {
+            if (!value.isEmpty() && (!value.used || (mib == 0 && name.startsWith("max-")))) {
                 findings.warn(
                         value.at,
                         path + ".options." + name,

@@ -82,6 +82,13 @@ final class ServiceMounts {
             }
             default -> throw mount.error("this type of mount cannot work in Stardust: use volume, bind or tmpfs");
         }
+        if (mount.has(LongForms.UNKNOWN_OPTION)) {
+            findings.warn(
+                    mount.at,
+                    "services." + service + ".volumes",
+                    "the option '" + mount.get(LongForms.UNKNOWN_OPTION).string()
+                            + "' has no effect, as in Docker Compose: use ro, rw or nocopy, with commas between options");
+        }
         UnusedKeys.report(findings, "mount", "services." + service + ".volumes", mount, "bind", "volume", "tmpfs");
     }
 
@@ -114,7 +121,7 @@ final class ServiceMounts {
         if (readOnly && !volume.get("shared").flag(false)) {
             List.of("durability", "dedup").forEach(volume.entries::remove);
         }
-        if (!definition.get("driver").string("local").equals("local")) {
+        if (!definition.get("driver").setting("local").equals("local")) {
             findings.refuse(
                     definition.get("driver").at,
                     "volumes." + source + ".driver",
@@ -153,6 +160,13 @@ final class ServiceMounts {
         }
         if (why.isPresent()) {
             volume.put("shared", true);
+            if (mount.get("target").text.startsWith("/var/run/") || source.contains("sock")) {
+                findings.warn(
+                        mount.at,
+                        "services." + service + ".volumes",
+                        "a Unix socket in the shared volume " + source
+                                + " cannot be reached from another service. Connect with TCP instead");
+            }
         }
         volume.put(
                 "subpath",

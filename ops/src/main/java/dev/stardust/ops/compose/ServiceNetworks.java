@@ -66,7 +66,7 @@ final class ServiceNetworks {
         List<Value> names = new ArrayList<>(
                 List.of(service.newScalar(name), service.get("container_name"), service.get("hostname")));
         names.addAll(linked.getOrDefault(name, List.of()));
-        switch (mode.string("default")) {
+        switch (mode.setting("default")) {
             case "default" -> {}
             case "bridge" ->
                 findings.warn(
@@ -81,7 +81,9 @@ final class ServiceNetworks {
                 findings.refuse(
                         mode.at,
                         path + ".network_mode",
-                        "this cannot work in Stardust: every service has its own network stack. Remove the key, publish what others need with 'ports', and reach services by their names");
+                        mode.string().matches("host|(service|container):.*")
+                                ? "this cannot work in Stardust: every service has its own network stack. Remove the key, publish what others need with 'ports', and reach services by their names"
+                                : "this cannot work in Stardust: there are no Docker networks or plugins. Name the network under 'networks' instead");
                 return;
             }
         }
@@ -128,7 +130,7 @@ final class ServiceNetworks {
 
     private Value network(String key, Value definition, Value place) {
         Value driver = definition.get("driver");
-        if (!driver.string("bridge").matches("bridge|overlay")) {
+        if (!driver.setting("bridge").matches("bridge|overlay")) {
             findings.refuse(
                     driver.at,
                     "networks." + key + ".driver",
@@ -151,7 +153,7 @@ final class ServiceNetworks {
 
     /** A fixed address does no harm until a service is configured to connect to it. */
     private void requireUnreferenced(Value address, String path) {
-        if (address == null || address.isNull()) {
+        if (address == null || address.isEmpty()) {
             return;
         }
         Pattern mention = Pattern.compile("(?<![0-9.])" + Pattern.quote(address.string()) + "(?![0-9])");
@@ -179,11 +181,15 @@ final class ServiceNetworks {
     private Stream<Value> port(Value port, String service) {
         String path = "services." + service + ".ports";
         int target = port.get("target").number(0);
-        String protocol = port.get("protocol").string("tcp");
-        String address = port.get("host_ip").string("0.0.0.0");
+        String protocol = port.get("protocol").setting("tcp").toLowerCase(Locale.ROOT);
+        String address = port.get("host_ip").setting("0.0.0.0");
         String wanted = port.get("published").string("").replaceFirst("^0$", "");
         String mode = port.get("mode").string("ingress").equals("host") ? ",mode=host" : "";
         UnusedKeys.report(findings, "port", path, port);
+        if (!protocol.matches("tcp|udp")) {
+            findings.warn(port.at, path, "port " + target + " is not published: only TCP and UDP ports can be");
+            return Stream.empty();
+        }
         if (address.contains(":")) {
             findings.warn(
                     port.at,

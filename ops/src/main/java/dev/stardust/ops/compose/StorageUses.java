@@ -80,7 +80,7 @@ final class StorageUses {
             return Optional.of(services.get(0) + " and " + services.get(1) + " share it");
         }
         if (services.size() < uses.size()
-                || uses.stream().anyMatch(use -> use.mount.get("volume").has("subpath"))) {
+                || uses.stream().anyMatch(use -> !use.mount.get("volume").get("subpath").isEmpty())) {
             return Optional.of("it is mounted in part, or twice in one service");
         }
         return external && uses.stream().anyMatch(use -> use.writes && use.replicated)
@@ -114,9 +114,13 @@ final class StorageUses {
 
     /** Whether {@code --binds volumes} would turn a directory and those in it into a volume. */
     boolean canBecomeVolume(Path root) {
-        return (root.startsWith(translation.project.directory)
-                        || !SYSTEM.matcher(root.toString()).matches())
-                && !(translation.container && needsServer(root));
+        return !isOfSystem(root) && !(translation.container && needsServer(root));
+    }
+
+    /** Whether a path belongs to the host's operating system. */
+    boolean isOfSystem(Path path) {
+        return !path.startsWith(translation.project.directory)
+                && SYSTEM.matcher(path.toString()).matches();
     }
 
     boolean becomesVolume(Path root) {

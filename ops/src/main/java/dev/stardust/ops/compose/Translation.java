@@ -92,6 +92,9 @@ public final class Translation {
         List.of("name", "networks", "volumes", "secrets", "configs").forEach(root::get);
         UnusedKeys.report(project.findings, "project", "", root);
         project.findings.throwIfRefused();
+        if (vms.isEmpty()) {
+            throw root.get("services").error("every service has 0 replicas: give at least one service a replica");
+        }
         validate();
     }
 

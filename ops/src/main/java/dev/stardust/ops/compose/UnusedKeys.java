@@ -24,30 +24,32 @@ final class UnusedKeys {
 
     static {
         warn("project", "the key is obsolete", "version");
-
         refuse("project", "run the model as a service of its own", "models");
         warn(
                 "service",
                 "the service has its own kernel or user namespace, in which its command has root's rights unless 'user' is set",
-                "cap_add cap_drop privileged security_opt userns_mode cgroup cgroup_parent isolation device_cgroup_rules credential_spec");
+                "cap_add cap_drop privileged security_opt userns_mode cgroup cgroup_parent");
+        warn("service", "it applies only to Windows containers", "isolation credential_spec");
+        warn("service", "a service cannot use the host's devices", "device_cgroup_rules");
         warn("service", "the guest agent is always the init process", "init");
-        warn(
-                "service",
-                "set the values in the service's command if it needs them",
-                "oom_kill_disable oom_score_adj group_add");
+        warn("service", "raise 'mem_limit' if the service runs out of memory", "oom_kill_disable oom_score_adj");
+        warn("service", "choose one group with 'user: USER:GROUP'", "group_add");
         warn(
                 "service",
                 "only 'cpus' and 'mem_limit' size a service",
                 "cpu_count cpu_percent cpu_shares cpu_quota cpu_period cpu_rt_period cpu_rt_runtime cpuset mem_reservation mem_swappiness memswap_limit"
-                        + " pids_limit blkio_config storage_opt deploy.resources.reservations deploy.resources.limits.pids");
+                        + " pids_limit blkio_config storage_opt deploy.resources.limits.pids deploy.resources.reservations.cpus"
+                        + " deploy.resources.reservations.memory deploy.resources.reservations.generic_resources");
         warn("service", "read the output with 'stardust logs'", "attach");
         warn(
                 "service",
                 "services use the cluster's name server, which asks the host's",
-                "dns dns_opt dns_search domainname");
+                "dns dns_opt dns_search");
+        warn("service", "put the domain in 'hostname'", "domainname");
         warn("service", "the cluster assigns addresses; use the service's name", "mac_address external_links");
         warn("service", "use 'labels' instead", "annotations label_file deploy.labels");
-        warn("service", "run 'stardust deploy --build' after a change", "develop pull_refresh_after");
+        warn("service", "run 'stardust deploy --build' after a change", "develop");
+        warn("service", "use 'pull_policy: always' to pull in every deploy", "pull_refresh_after");
         warn(
                 "service",
                 "use 'x-stardust: {update: ...}' at the top of the file",
@@ -62,18 +64,20 @@ final class UnusedKeys {
         warn(
                 "service",
                 "the builder uses its defaults",
-                "build.cache_from build.cache_to build.tags build.platforms build.shm_size build.ulimits build.isolation build.extra_hosts build.provenance build.sbom");
+                "build.cache_from build.cache_to build.no_cache_filter build.platforms build.shm_size build.ulimits build.isolation build.extra_hosts build.provenance build.sbom");
+        warn("service", "the built image has one name, which 'image' sets", "build.tags");
         refuse(
                 "service",
                 "build the image yourself, load it with 'stardust load', and name it in 'image'",
                 "build.ssh build.secrets build.additional_contexts build.privileged build.entitlements");
-        refuse("service", "a service cannot use the host's devices. Run it on the host instead", "devices gpus");
+        refuse("service", "a service cannot use the host's devices. Run it on the host instead", "devices gpus deploy.resources.reservations.devices");
         refuse(
                 "service",
                 "a service cannot share namespaces with the host or another service. Put the programs in one image",
                 "pid ipc uts");
-
-        refuse("service", "there is no Docker daemon. Use Stardust's API instead", "use_api_socket provider models");
+        refuse("service", "there is no Docker daemon. Use Stardust's API instead", "use_api_socket");
+        refuse("service", "Compose plugins are not run. Create the resource yourself, and pass its address in 'environment'", "provider");
+        refuse("service", "run the model as a service of its own", "models");
         refuse(
                 "service",
                 "move the commands into the service's command, or into a service that others wait for",
@@ -83,8 +87,12 @@ final class UnusedKeys {
         warn(
                 "mount",
                 "it applies only to Docker's mounts",
-                "consistency bind.selinux bind.propagation bind.recursive bind.nocopy volume.selinux volume.propagation volume.labels");
-        refuse("mount", "mount a volume or a directory instead", "image");
+                "consistency bind.selinux bind.propagation bind.recursive volume.selinux volume.propagation");
+        warn("mount", "volumes have no labels", "volume.labels");
+        warn(
+                "mount",
+                "it applies only to another type of mount",
+                "source image bind.create_host_path bind.nocopy volume.nocopy volume.subpath tmpfs.size tmpfs.mode");
         warn(
                 "attachment",
                 "a service has one interface, whose addresses the cluster assigns",
@@ -92,10 +100,13 @@ final class UnusedKeys {
         warn(
                 "network",
                 "all networks are private IPv4 networks across the hosts, whose addresses the cluster assigns",
-                "driver_opts ipam attachable enable_ipv4 enable_ipv6 labels");
+                "driver_opts ipam enable_ipv4 enable_ipv6");
+        warn("network", "it applies only to Docker's swarm mode", "attachable");
+        warn("network", "networks have no labels", "labels");
         warn("volume", "volumes have no labels", "labels");
         refuse("volume", "use a plain volume, or bind a directory that the host has mounted", "driver_opts");
         warn("file", "secrets have no labels", "labels");
+        warn("file", "only the first of 'external', 'file', 'environment' and 'content' is used", "file environment content");
         refuse(
                 "file",
                 "use 'file', or 'external: true' with 'stardust secret set'",
@@ -122,6 +133,11 @@ final class UnusedKeys {
         report(findings, kind, path.isEmpty() ? "" : path + ".", "", map, Set.of(nested));
     }
 
+    /** Whether the value of a refused key asks for nothing that a service lacks. */
+    private static boolean isDefault(String key, Value value) {
+        return value.text != null && value.text.matches(key.equals("ipc") ? "private|shareable" : "(?i)false");
+    }
+
     private static void report(
             Findings findings, String kind, String path, String above, Value map, Set<String> nested) {
         map.map().forEach((name, value) -> {
@@ -141,6 +157,8 @@ final class UnusedKeys {
                                         SUPPORTED.stream()
                                                 .filter(other -> !other.equals(name))
                                                 .toList()));
+            } else if (value.isEmpty() || (rule.refuses() && isDefault(key, value))) {
+                return;
             } else if (rule.refuses()) {
                 findings.refuse(value.at, path + key, "this cannot work in Stardust: " + rule.reason());
             } else {

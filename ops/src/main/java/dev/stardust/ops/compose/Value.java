@@ -59,6 +59,10 @@ final class Value {
         if (node instanceof Node.Tagged tagged) {
             value = of(tagged.value(), at);
             if (Set.of("!reset", "!override").contains(tagged.tag())) {
+                // A tag makes the parser read a missing value as an empty string.
+                if (tagged.tag().equals("!reset") && value.text != null) {
+                    value = value.newScalar(null);
+                }
                 value.tag = tagged.tag();
             } else if (!tagged.tag().matches("tag:yaml.org,2002:(str|seq|map)")) {
                 throw value.error("the only tags that are supported are !reset and !override");
@@ -196,8 +200,18 @@ final class Value {
         return isNull() ? otherwise : string();
     }
 
+    /** Returns the text of a key whose empty value, such as that of an unset variable, selects the default. */
+    String setting(String otherwise) {
+        return string("").isEmpty() ? otherwise : string();
+    }
+
+    /** Whether this is null, or an empty string, list or map. */
+    boolean isEmpty() {
+        return text == null ? children().findAny().isEmpty() : text.isEmpty();
+    }
+
     boolean flag(boolean otherwise) {
-        String word = string(Boolean.toString(otherwise)).toLowerCase(Locale.ROOT);
+        String word = setting(Boolean.toString(otherwise)).toLowerCase(Locale.ROOT);
         if (!word.matches("true|yes|on|y|false|no|off|n")) {
             throw error("expected true or false");
         }
@@ -205,7 +219,7 @@ final class Value {
     }
 
     int number(int otherwise) {
-        String digits = string(Integer.toString(otherwise));
+        String digits = setting(Integer.toString(otherwise));
         if (!digits.matches("[0-9]{1,9}")) {
             throw error("expected a whole number");
         }
@@ -214,10 +228,10 @@ final class Value {
 
     /** Returns file permissions, which are octal unless they are a YAML number without a leading zero. */
     int mode(int otherwise) {
-        if (isNull() || kind == Node.Kind.WHOLE_NUMBER) {
+        if (string("").isEmpty() || kind == Node.Kind.WHOLE_NUMBER) {
             return number(otherwise);
         }
-        if (!string().matches("(0o?)?[0-7]{3}")) {
+        if (!string().matches("(0o?)?[0-7]{1,4}")) {
             throw error("expected permissions like 0440");
         }
         return Integer.parseInt(text.replace("o", ""), 8);

@@ -10,7 +10,11 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.HealthCheck;
+import dev.stardust.vm.spec.JobSchedule;
+import dev.stardust.vm.spec.ResourceLimit;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
@@ -31,6 +35,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Translates Compose projects, and reads the results as a node does. */
@@ -240,7 +245,7 @@ final class TranslationTest {
                                 "version: '3'\nservices:\n  a:\n    image: a\n    deploy:\n      resources: {reservations: {memory: 1g}}\n    x-note: 1")
                         .warnings(),
                 "compose.yaml:2:1: version: has no effect",
-                "compose.yaml:7:19: services.a.deploy.resources.reservations: has no effect");
+                "compose.yaml:7:34: services.a.deploy.resources.reservations.memory: has no effect");
         assertRefused(
                 """
                 services:
@@ -265,10 +270,124 @@ final class TranslationTest {
                 "did you mean priority?");
         assertRefused(
                 "services: {a: {image: a, depends_on: [b]}, b: {image: a, depends_on: [a]}}", "cycle: a -> b -> a");
+        assertRefused("services: {a: {image: a, scale: 0}}", "every service has 0 replicas");
         assertRefused("services: {a: {extends: b}, b: {extends: a}}", "'extends' forms a cycle");
         assertRefused(
                 "services: {a: {image: '${NONE:?choose one}'}}",
                 "compose.yaml:2:16: the required variable NONE has no value (choose one)");
+    }
+
+    @Test
+    void includedProjectsHaveTheirOwnDirectoryAndVariables() throws IOException {
+        write("db/.env", "TAG=16");
+        write("db/compose.yaml", "include: [../compose.yaml]\nservices: {db: {image: 'pg:$TAG', volumes: ['./data:/d']}}");
+        Translation translation =
+                translate("include: [db/compose.yaml]\nservices: {web: {image: 'web:${TAG:-1}', depends_on: [db]}}");
+
+        assertEquals(
+                List.of("pg:16", "web:1"),
+                translation.images().stream().map(ServiceImage::reference).toList());
+        assertEquals(Set.of(directory.resolve("db/data")), translation.directories());
+        assertRefused("include: [absent.yaml]", "cannot read the file absent.yaml");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "null", "{}"})
+    void anOverrideCanRemoveAService(String value) throws IOException {
+        write("a.yaml", "name: p\nservices: {a: {image: a}, b: {image: a, pid: host}}");
+        write("b.yaml", "services:\n  b: !reset " + value);
+
+        assertEquals(
+                Set.of("p-a"),
+                vms(Translation.of(GeneratedProject.options(directory, "a.yaml", "b.yaml")))
+                        .keySet());
+    }
+
+    @Test
+    void translatesLimitsAndKernelSettings() throws IOException {
+        GuestSetup setup = vms(translate(
+                        """
+                services:
+                  a:
+                    image: a
+                    ulimits: {memlock: -1, nofile: {soft: 10, hard: 20}}
+                    sysctls: [net.core.somaxconn=1024]
+                    extra_hosts: ["db:10.0.0.1", "db:::1"]
+                    volumes: [{type: tmpfs, target: /t, tmpfs: {mode: "1770"}}]
+                """))
+                .get("my-app-a")
+                .workload()
+                .setup();
+
+        assertEquals(
+                Map.of("memlock", new ResourceLimit(-1, -1), "nofile", new ResourceLimit(10, 20)), setup.ulimits());
+        assertEquals(Map.of("net.core.somaxconn", "1024"), setup.sysctls());
+        assertEquals(Map.of("db", "10.0.0.1"), setup.hosts());
+        assertEquals(Map.of("/t", "mode=1770"), setup.tmpfs());
+    }
+
+    @Test
+    void theLogKeepsAllRotatedFilesUpToItsLimit() throws IOException {
+        String file = "services: {a: {image: a, logging: {driver: journald, options: {max-size: 10m, max-file: %d}}}}";
+
+        assertContains(translate(file.formatted(3)).text(), "size: 30MiB", "journal: true");
+        Translation large = translate(file.formatted(100));
+        assertContains(large.text(), "size: 256MiB");
+        assertContains(large.warnings(), "keeps only 256 MiB");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"64, 64", "65, 1", "1024, 1"})
+    void manyValuesFromAFileShareOneSecret(int variables, int secrets) throws IOException {
+        write("a.env", IntStream.range(0, variables).mapToObj("V%d=hidden\n"::formatted).collect(Collectors.joining()));
+        Translation translation = translate("services: {a: {image: a, env_file: a.env}}");
+
+        assertEquals(secrets, translation.values().size());
+        assertEquals(
+                variables, vms(translation).get("my-app-a").workload().variables().size());
+        assertFalse(translation.text().contains("hidden"));
+        assertContains(values(translation), secrets == 1 ? "V64=hidden\0" : "V63=hidden");
+    }
+
+    @Test
+    void aRawEnvFileKeepsQuotesAndDollars() throws IOException {
+        write("a.env", "# a comment\n\nA='$B' # c\nUNSET\n");
+
+        assertEquals(
+                Map.of("my-app.a.env.A", "'$B' # c"),
+                values(translate("services: {a: {image: a, env_file: [{path: a.env, format: raw}]}}")));
+    }
+
+    @Test
+    void anEmptyEntrypointRunsTheCommand() throws IOException {
+        assertEquals(
+                List.of("ls", "-l"),
+                vms(translate("services: {a: {image: a, entrypoint: '', command: ls -l}}"))
+                        .get("my-app-a")
+                        .workload()
+                        .command());
+    }
+
+    @Test
+    void aScheduledServiceIsAJobThatCanFail() throws IOException {
+        Translation translation =
+                translate("services: {a: {image: a, restart: always, x-stardust: {schedule: '@daily'}}}");
+        Rules rules = vms(translation).get("my-app-a").rules();
+
+        assertEquals(new JobSchedule("0 0 * * *", "UTC"), rules.schedule());
+        assertEquals(List.of(Rules.Restart.ON_FAILURE, 5), List.of(rules.restart(), rules.tries()));
+        assertContains(translation.warnings(), "the service is a job");
+        assertEquals(List.of(), translation.limits());
+    }
+
+    @Test
+    void recreateAtTheTopAppliesToTheServices() throws IOException {
+        assertEquals(
+                true,
+                vms(translate("x-stardust: {recreate: true}\nservices: {a: {image: a}}"))
+                        .get("my-app-a")
+                        .rules()
+                        .recreate());
     }
 
     @Test

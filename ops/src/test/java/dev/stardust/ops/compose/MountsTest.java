@@ -1,0 +1,182 @@
+package dev.stardust.ops.compose;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.copy.DirectoryValue;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.yaml.snakeyaml.Yaml;
+
+/** Checks which mounts become disks, shared volumes, copies and host directories. */
+final class MountsTest {
+    @TempDir
+    Path directory;
+
+    private Binds binds = Binds.ON_HOST;
+    private boolean container;
+
+    @BeforeEach
+    void createDirectories() throws IOException {
+        Files.createDirectories(directory.resolve("d/in"));
+        Files.writeString(directory.resolve("d/file"), "text");
+    }
+
+    private Translation translate(String a, String b) {
+        String text = "{services: {a: {image: a, %s}, b: {image: b, %s}}, volumes: {v: {}}}".formatted(a, b);
+        return Translation.of(new ComposeOptions(
+                List.of(Path.of("compose.yaml")),
+                directory,
+                Map.of(),
+                List.of(),
+                List.of(),
+                "p",
+                container,
+                file -> text,
+                false,
+                binds));
+    }
+
+    /** Describes each mount as its service, its source and its options. */
+    private String mounts(Translation translation) {
+        DeploymentSpec.parse("d.yaml", translation.text());
+        JsonNode file = new ObjectMapper().valueToTree(new Yaml().load(translation.text()));
+        List<String> all = new ArrayList<>();
+        for (JsonNode vm : file.get("vms")) {
+            String service = vm.get("name").asText();
+            vm.path("files").forEach(copy -> all.add(service + " copy"));
+            for (JsonNode mount : vm.path("volumes")) {
+                all.add(service + " "
+                        + mount.path("name").asText(mount.path("folder").asText().replace(directory.toString(), "."))
+                        + (mount.has("subpath") ? "/" + mount.get("subpath").asText() : "")
+                        + (mount.has("shared") ? " shared" : "")
+                        + (mount.has("readOnly") ? " ro" : ""));
+            }
+        }
+        return String.join(", ", all);
+    }
+
+    private String mounts(String ofA, String ofB) {
+        return mounts(translate("volumes: [" + ofA + "]", "volumes: [" + ofB + "]"));
+    }
+
+    private static void assertContains(Object text, String part) {
+        assertTrue(text.toString().contains(part), text::toString);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            v:/x:Z     | ''        | a v
+            v:/x       | v:/y:ro   | a v shared, b v shared ro
+            v:/x:ro    | v:/y:ro   | a v ro, b v ro
+            v:/x, v:/y | ''        | a v shared, a v shared
+            {type: volume, source: v, target: /x, volume: {subpath: ./in/}} | '' | a v/in shared
+            """)
+    void sharesAVolumeOnlyIfOneDiskCannotServeItsMounts(String ofA, String ofB, String expected) {
+        assertEquals(expected, mounts(ofA, ofB));
+    }
+
+    @Test
+    void volumesFromSharesAnonymousVolumesAndOrdersTheServices() {
+        Translation translation = translate("volumes: [/x, 'v:/y']", "volumes_from: ['a:ro']");
+
+        assertEquals("a a.x shared, a v shared, b a.x shared ro, b v shared ro", mounts(translation));
+        assertContains(translation.text(), "a: started");
+    }
+
+    @Test
+    void containersCannotShareAVolume() {
+        container = true;
+
+        assertContains(
+                assertThrows(ClusterException.class, () -> mounts("v:/x", "v:/x")), "because a and b share it");
+    }
+
+    @Test
+    void warnsOfSocketsInASharedVolume() {
+        assertContains(
+                translate("volumes: ['v:/var/run/db']", "volumes: ['v:/db']").warnings(), "Connect with TCP instead");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            ./d:/x    | ''           | a ./d                | a bind.d
+            ./new:/x  | ''           | a ./new              | a bind.new
+            ./d:/x:ro | ./d:/x:ro    | a copy, b copy       | a copy, b copy
+            ./d:/x    | ./d:/x:ro    | a ./d, b ./d ro      | a bind.d shared, b bind.d shared ro
+            ./d:/x    | ./d/in:/x:ro | a ./d, b ./d/in ro   | a bind.d shared, b bind.d/in shared ro
+            ./d/in:/x | ./d:/x:ro    | a ./d/in, b ./d ro   | a bind.d-in shared, b copy, b bind.d-in shared ro
+            ./d:/x    | ./d/file:/x  | a ./d, b copy        | a bind.d, b copy
+            /etc:/x   | ''           | a /etc               | a /etc
+            """)
+    void everyServiceSeesTheWritesToABoundDirectory(String ofA, String ofB, String onHost, String inVolumes) {
+        assertEquals(onHost, mounts(ofA, ofB));
+        binds = new Binds(true, Set.of());
+        assertEquals(inVolumes, mounts(ofA, ofB));
+    }
+
+    @Test
+    void aKeptDirectoryStaysOnTheHostAndTheFileRemembersIt() {
+        binds = new Binds(true, Set.of(directory.resolve("d").toString(), "./typo"));
+        Translation translation = translate("volumes: ['./d:/x']", "volumes: ['./new:/x']");
+
+        assertEquals("a ./d, b bind.new", mounts(translation));
+        assertEquals(
+                Map.of(
+                        "p-bind.d", new Translation.BoundVolume(directory.resolve("d"), false),
+                        "p-bind.new", new Translation.BoundVolume(directory.resolve("new"), true)),
+                translation.boundVolumes());
+        assertContains(translation.warnings(), "no service binds the directory typo");
+        assertEquals(new Binds(true, Set.of("d", "typo")), Binds.rememberedIn(translation.text()));
+    }
+
+    @Test
+    void aFileWithoutAChoiceRemembersTheHost() {
+        assertEquals(Binds.ON_HOST, Binds.rememberedIn(translate("", "").text()));
+        assertEquals(Binds.ON_HOST, Binds.rememberedIn(translate("command: x-binds", "").text()));
+    }
+
+    @Test
+    void aMissingReadOnlyDirectoryIsEmptyUnlessItIsOfTheSystem() throws IOException {
+        Translation translation = translate("volumes: ['./absent:/x:ro']", "volumes: ['/etc/absent:/x:ro']");
+
+        assertEquals("a copy", mounts(translation));
+        DirectoryValue.validate(translation.values().iterator().next().read());
+        assertContains(translation.warnings(), "absent does not exist, so the service gets an empty directory");
+        assertContains(translation.warnings(), "/etc/absent does not exist, so it is not mounted");
+        assertContains(
+                assertThrows(ClusterException.class, () -> mounts("{type: bind, source: absent, target: /x}", "")),
+                "absent does not exist");
+    }
+
+    @Test
+    void aServiceCanHaveSixteenVolumes() {
+        String all = IntStream.range(0, 16).mapToObj(i -> "/m" + i).collect(Collectors.joining(", "));
+
+        assertEquals(all.replace("/", "a a."), mounts(all, ""));
+        assertContains(assertThrows(ClusterException.class, () -> mounts(all + ", /more", "")), "16");
+    }
+}
