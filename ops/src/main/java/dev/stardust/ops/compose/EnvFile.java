@@ -50,7 +50,8 @@ final class EnvFile {
                 continue;
             }
             String[] parts = lines.get(i).split("=", 2);
-            Value variable = Value.text(new Position(file, i + 1, 1), parts.length > 1 ? parts[1] : outer.apply(parts[0]));
+            Value variable =
+                    Value.text(new Position(file, i + 1, 1), parts.length > 1 ? parts[1] : outer.apply(parts[0]));
             if (!parts[0].matches("\\S+")) {
                 throw variable.error("expected NAME=VALUE, with a name that has no spaces");
             }

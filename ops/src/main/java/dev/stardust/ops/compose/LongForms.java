@@ -71,7 +71,10 @@ final class LongForms {
         List.of("command", "entrypoint")
                 .forEach(key -> rewrite(service, key, words -> words.text == null ? words : ShellWords.split(words)));
         List.of("tmpfs", "dns", "dns_search", "env_file")
-                .forEach(key -> rewrite(service, key, one -> one.text == null ? one : one.newList(one.isEmpty() ? List.of() : List.of(one))));
+                .forEach(key -> rewrite(
+                        service,
+                        key,
+                        one -> one.text == null ? one : one.newList(one.isEmpty() ? List.of() : List.of(one))));
         rewrite(
                 service,
                 "env_file",

@@ -130,7 +130,9 @@ final class Project {
                 throw source.error("expected another service of this project, as NAME or NAME:ro, without a cycle");
             }
             inheritMounts(parts[0], new ArrayList<>(chain));
-            service.get("depends_on").entries.putIfAbsent(parts[0], source.newMap().put("condition", "service_started"));
+            service.get("depends_on")
+                    .entries
+                    .putIfAbsent(parts[0], source.newMap().put("condition", "service_started"));
             findings.warn(
                     source.at,
                     "services." + key + ".volumes_from",

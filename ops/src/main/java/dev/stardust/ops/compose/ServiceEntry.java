@@ -268,7 +268,8 @@ final class ServiceEntry {
     private void restart() {
         Value restart = service.get("restart");
         Value policy = service.get("deploy").get("restart_policy");
-        String chosen = restart.setting("no").replaceFirst("^false$", "no").replaceFirst("^on-failure:0$", "on-failure");
+        String chosen =
+                restart.setting("no").replaceFirst("^false$", "no").replaceFirst("^on-failure:0$", "on-failure");
         if (!policy.isNull()) {
             int attempts = policy.get("max_attempts").number(0);
             if (attempts > 0 && !policy.get("condition").setting("any").equals("on-failure")) {

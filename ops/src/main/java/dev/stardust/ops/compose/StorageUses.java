@@ -80,7 +80,8 @@ final class StorageUses {
             return Optional.of(services.get(0) + " and " + services.get(1) + " share it");
         }
         if (services.size() < uses.size()
-                || uses.stream().anyMatch(use -> !use.mount.get("volume").get("subpath").isEmpty())) {
+                || uses.stream()
+                        .anyMatch(use -> !use.mount.get("volume").get("subpath").isEmpty())) {
             return Optional.of("it is mounted in part, or twice in one service");
         }
         return external && uses.stream().anyMatch(use -> use.writes && use.replicated)

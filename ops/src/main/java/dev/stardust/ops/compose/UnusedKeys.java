@@ -41,10 +41,7 @@ final class UnusedKeys {
                         + " pids_limit blkio_config storage_opt deploy.resources.limits.pids deploy.resources.reservations.cpus"
                         + " deploy.resources.reservations.memory deploy.resources.reservations.generic_resources");
         warn("service", "read the output with 'stardust logs'", "attach");
-        warn(
-                "service",
-                "services use the cluster's name server, which asks the host's",
-                "dns dns_opt dns_search");
+        warn("service", "services use the cluster's name server, which asks the host's", "dns dns_opt dns_search");
         warn("service", "put the domain in 'hostname'", "domainname");
         warn("service", "the cluster assigns addresses; use the service's name", "mac_address external_links");
         warn("service", "use 'labels' instead", "annotations label_file deploy.labels");
@@ -70,13 +67,19 @@ final class UnusedKeys {
                 "service",
                 "build the image yourself, load it with 'stardust load', and name it in 'image'",
                 "build.ssh build.secrets build.additional_contexts build.privileged build.entitlements");
-        refuse("service", "a service cannot use the host's devices. Run it on the host instead", "devices gpus deploy.resources.reservations.devices");
+        refuse(
+                "service",
+                "a service cannot use the host's devices. Run it on the host instead",
+                "devices gpus deploy.resources.reservations.devices");
         refuse(
                 "service",
                 "a service cannot share namespaces with the host or another service. Put the programs in one image",
                 "pid ipc uts");
         refuse("service", "there is no Docker daemon. Use Stardust's API instead", "use_api_socket");
-        refuse("service", "Compose plugins are not run. Create the resource yourself, and pass its address in 'environment'", "provider");
+        refuse(
+                "service",
+                "Compose plugins are not run. Create the resource yourself, and pass its address in 'environment'",
+                "provider");
         refuse("service", "run the model as a service of its own", "models");
         refuse(
                 "service",
@@ -106,7 +109,10 @@ final class UnusedKeys {
         warn("volume", "volumes have no labels", "labels");
         refuse("volume", "use a plain volume, or bind a directory that the host has mounted", "driver_opts");
         warn("file", "secrets have no labels", "labels");
-        warn("file", "only the first of 'external', 'file', 'environment' and 'content' is used", "file environment content");
+        warn(
+                "file",
+                "only the first of 'external', 'file', 'environment' and 'content' is used",
+                "file environment content");
         refuse(
                 "file",
                 "use 'file', or 'external: true' with 'stardust secret set'",

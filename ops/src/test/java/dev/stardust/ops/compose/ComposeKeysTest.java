@@ -107,7 +107,8 @@ final class ComposeKeysTest {
     private Result translate(String path, JsonNode form) throws IOException {
         ObjectNode file = JSON.createObjectNode();
         if (NEEDS_OTHERS.matcher(path).find()) {
-            List.of("services", "networks", "volumes", "secrets", "configs").forEach(key -> file.set(key, context(key)));
+            List.of("services", "networks", "volumes", "secrets", "configs")
+                    .forEach(key -> file.set(key, context(key)));
         } else {
             file.putObject("services").set("a", context("services").get("a"));
         }

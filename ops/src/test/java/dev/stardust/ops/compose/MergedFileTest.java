@@ -11,7 +11,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 final class MergedFileTest {
-    private static final String OLD = "{name: s, vms: [{name: web, image: old}, {name: db, image: old}, {name: gone, image: old}]}";
+    private static final String OLD =
+            "{name: s, vms: [{name: web, image: old}, {name: db, image: old}, {name: gone, image: old}]}";
     private static final String NEW =
             """
             name: s

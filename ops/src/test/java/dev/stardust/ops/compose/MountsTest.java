@@ -64,7 +64,8 @@ final class MountsTest {
             vm.path("files").forEach(copy -> all.add(service + " copy"));
             for (JsonNode mount : vm.path("volumes")) {
                 all.add(service + " "
-                        + mount.path("name").asText(mount.path("folder").asText().replace(directory.toString(), "."))
+                        + mount.path("name")
+                                .asText(mount.path("folder").asText().replace(directory.toString(), "."))
                         + (mount.has("subpath") ? "/" + mount.get("subpath").asText() : "")
                         + (mount.has("shared") ? " shared" : "")
                         + (mount.has("readOnly") ? " ro" : ""));
@@ -108,8 +109,7 @@ final class MountsTest {
     void containersCannotShareAVolume() {
         container = true;
 
-        assertContains(
-                assertThrows(ClusterException.class, () -> mounts("v:/x", "v:/x")), "because a and b share it");
+        assertContains(assertThrows(ClusterException.class, () -> mounts("v:/x", "v:/x")), "because a and b share it");
     }
 
     @Test
@@ -156,7 +156,9 @@ final class MountsTest {
     @Test
     void aFileWithoutAChoiceRemembersTheHost() {
         assertEquals(Binds.ON_HOST, Binds.rememberedIn(translate("", "").text()));
-        assertEquals(Binds.ON_HOST, Binds.rememberedIn(translate("command: x-binds", "").text()));
+        assertEquals(
+                Binds.ON_HOST,
+                Binds.rememberedIn(translate("command: x-binds", "").text()));
     }
 
     @Test

@@ -280,7 +280,9 @@ final class TranslationTest {
     @Test
     void includedProjectsHaveTheirOwnDirectoryAndVariables() throws IOException {
         write("db/.env", "TAG=16");
-        write("db/compose.yaml", "include: [../compose.yaml]\nservices: {db: {image: 'pg:$TAG', volumes: ['./data:/d']}}");
+        write(
+                "db/compose.yaml",
+                "include: [../compose.yaml]\nservices: {db: {image: 'pg:$TAG', volumes: ['./data:/d']}}");
         Translation translation =
                 translate("include: [db/compose.yaml]\nservices: {web: {image: 'web:${TAG:-1}', depends_on: [db]}}");
 
@@ -339,12 +341,17 @@ final class TranslationTest {
     @ParameterizedTest
     @CsvSource({"64, 64", "65, 1", "1024, 1"})
     void manyValuesFromAFileShareOneSecret(int variables, int secrets) throws IOException {
-        write("a.env", IntStream.range(0, variables).mapToObj("V%d=hidden\n"::formatted).collect(Collectors.joining()));
+        write(
+                "a.env",
+                IntStream.range(0, variables)
+                        .mapToObj("V%d=hidden\n"::formatted)
+                        .collect(Collectors.joining()));
         Translation translation = translate("services: {a: {image: a, env_file: a.env}}");
 
         assertEquals(secrets, translation.values().size());
         assertEquals(
-                variables, vms(translation).get("my-app-a").workload().variables().size());
+                variables,
+                vms(translation).get("my-app-a").workload().variables().size());
         assertFalse(translation.text().contains("hidden"));
         assertContains(values(translation), secrets == 1 ? "V64=hidden\0" : "V63=hidden");
     }
