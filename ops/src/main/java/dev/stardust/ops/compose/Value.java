@@ -59,8 +59,8 @@ final class Value {
         if (node instanceof Node.Tagged tagged) {
             value = of(tagged.value(), at);
             if (Set.of("!reset", "!override").contains(tagged.tag())) {
-                // A tag makes the parser read a missing value as an empty string.
-                if (tagged.tag().equals("!reset") && value.text != null) {
+                // The parser reads every tagged scalar as a string.
+                if (tagged.tag().equals("!reset") && value.text != null && value.text.matches("(null|~)?")) {
                     value = value.newScalar(null);
                 }
                 value.tag = tagged.tag();
