@@ -164,7 +164,8 @@ private String running() throws Exception {
         assertEquals("often", running());
         assertEquals("", user.out("logs yearly"));
  user.out("start yearly");
- user.await("/vms/yearly/logs", "", "ran");
+ user.out("wait yearly");
+ assertEquals("ran\n", user.out("logs yearly"));
         user.out("deployment stop app");
         assertTrue(Picture.of(cluster.registry("node-1").now()).all(Kind.SCHEDULES).get("app").suspended());
     }

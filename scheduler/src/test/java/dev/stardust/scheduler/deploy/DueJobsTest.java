@@ -24,7 +24,7 @@ class DueJobsTest {
 
     private static Picture deployed(String entry) {
         VmSpec spec = DeploymentSpec.parse("app.yaml", "name: app\nvms: [" + entry + "]").vms().get(0);
-        VmEntry vm = VmEntry.of(spec, ResolvedSpec.builder().name(spec.name()).boot(spec.boot()).build(), "app", "");
+        VmEntry vm = VmEntry.of(spec, ResolvedSpec.builder().name(spec.name()).boot(spec.boot()).cpus(spec.cpus()).build(), "app", "");
         return Picture.of(RegistryState.EMPTY).with(List.of(Kind.VMS.put(spec.name(), vm), Kind.PLACEMENTS.put(spec.name(), new Placement("a", 1)), Kind.ALIVE.put("a", "boot")));
     }
 

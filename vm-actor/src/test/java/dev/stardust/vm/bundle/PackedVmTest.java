@@ -140,7 +140,7 @@ class PackedVmTest {
                 List.of("/data:ro\n"),
                 List.of("/" + "x".repeat(1024)),
                 List.of("/data", "/data:ro"),
-                IntStream.range(0, 9).mapToObj(i -> "/" + i).toList())) {
+                IntStream.range(0, 17).mapToObj(i -> "/" + i).toList())) {
             assertThrows(BundleException.class, () -> declaring(true, List.of(), folders), folders::toString);
         }
         for (List<?> ports : List.of(

@@ -46,7 +46,7 @@ class RootsTest {
             }
         }
         assertEquals(
-                "BASES BOOTS FIRST_READS IMAGES IMAGE_LOADS KERNELS MEMORIES REPLICAS RESIZES ROLLOUT_STEPS"
+                "BASES BOOTS FIRST_READS IMAGES IMAGE_LOADS KERNELS MEMORIES REPLICAS RESIZES REVISIONS ROLLOUT_STEPS"
                         + " SECRET_VERSIONS SNAPSHOTS VMS VOLUMES VOLUME_SNAPSHOTS",
                 String.join(" ", withChunks));
     }
