@@ -28,7 +28,7 @@ public final class Benches {
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());
         all.put("logs", new LogRateCommand());
- all.put("memory", new MemoryBenchCommand());
+        all.put("memory", new MemoryBenchCommand());
         all.put("migrate", new MigrateCommand());
         all.put("network", new NetworkCommand());
         all.put("podman", new PodmanCommand());

@@ -1,29 +1,35 @@
 package dev.stardust.chaos.bench;
-import java.nio.file.Files;
-import java.util.concurrent.Callable;
-import dev.stardust.chaos.ToolException;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.ArrayList;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.everyday.CommandResult;
-import java.util.Locale;
-import dev.stardust.chaos.External;
-import java.io.IOException;
-import dev.stardust.chaos.report.MachineDescription;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Need;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.everyday.CommandResult;
 import dev.stardust.chaos.everyday.Shell;
+import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
-import picocli.CommandLine.Command;
-import java.util.stream.Stream;
-import java.util.List;
-import java.util.Map;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+
 /** Implements {@code stardust bench logs}. */
-@Command(name = "logs", mixinStandardHelpOptions = true, footerHeading = "%nExample:%n", footer = "  ./stardust bench logs",
-        description = "Compare how fast a container and a VM can write to their log with how fast podman's container can.")
+@Command(
+        name = "logs",
+        mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench logs",
+        description =
+                "Compare how fast a container and a VM can write to their log with how fast podman's container can.")
 final class LogRateCommand implements Callable<Integer>, Need.Declared {
     private static final int ROUNDS = 3;
     private static final int LINES_PER_MB = 10_000;
@@ -45,9 +51,11 @@ final class LogRateCommand implements Callable<Integer>, Need.Declared {
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (!External.present("podman")) {
-            throw new ToolException(ToolException.REFUSED, "podman is not installed. Run 'sudo apt-get install podman runc'");
+            throw new ToolException(
+                    ToolException.REFUSED, "podman is not installed. Run 'sudo apt-get install podman runc'");
         }
-        Report report = new Report("bench-logs", "Logging: Stardust compared with podman", "./stardust bench logs", System.out);
+        Report report =
+                new Report("bench-logs", "Logging: Stardust compared with podman", "./stardust bench logs", System.out);
         report.add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-logs-");
@@ -67,8 +75,11 @@ final class LogRateCommand implements Callable<Integer>, Need.Declared {
                 }
             }
             ReportTable table = new ReportTable("writer", "MB written", "MB/s, median of " + ROUNDS);
-            writers.forEach(writer -> table.row(writer.name(), Integer.toString(writer.mb()),
-                    String.format(Locale.ROOT, "%.2f", Summary.of(writer.rates()).median())));
+            writers.forEach(writer -> table.row(
+                    writer.name(),
+                    Integer.toString(writer.mb()),
+                    String.format(
+                            Locale.ROOT, "%.2f", Summary.of(writer.rates()).median())));
             report.add("Each writer prints lines of 100 bytes, and times that itself.");
             report.add(table);
         }
@@ -77,10 +88,14 @@ final class LogRateCommand implements Callable<Integer>, Need.Declared {
     }
 
     private static double measure(Writer writer) throws IOException, InterruptedException {
-        String script = "read began rest </proc/uptime; busybox yes " + LINE + " | busybox head -n " + writer.mb() * LINES_PER_MB
-                + "; read ended rest </proc/uptime; echo took $began $ended";
-        String[] times = type(writer.shell(), "$it run -d --name writer " + writer.options() + " busybox sh -c '" + script
-                + "' >/dev/null && $it wait writer >/dev/null && $it logs writer | grep -a ^took && $it rm writer >/dev/null").strip().split(" ");
+        String script = "read began rest </proc/uptime; busybox yes " + LINE + " | busybox head -n "
+                + writer.mb() * LINES_PER_MB + "; read ended rest </proc/uptime; echo took $began $ended";
+        String[] times = type(
+                        writer.shell(),
+                        "$it run -d --name writer " + writer.options() + " busybox sh -c '" + script
+                                + "' >/dev/null && $it wait writer >/dev/null && $it logs writer | grep -a ^took && $it rm writer >/dev/null")
+                .strip()
+                .split(" ");
         return writer.mb() / (Double.parseDouble(times[2]) - Double.parseDouble(times[1]));
     }
 

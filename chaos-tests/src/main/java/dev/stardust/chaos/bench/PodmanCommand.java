@@ -70,7 +70,7 @@ final class PodmanCommand implements Callable<Integer>, Need.Declared {
     }
 
     /** Starts a node that has the image busybox. */
- static Shell stardust(Path folder, Teardown teardown) throws IOException {
+    static Shell stardust(Path folder, Teardown teardown) throws IOException {
         LocalCluster nodes = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));
         Member node = nodes.add(1, LocalCluster.freePortBase(1));
         nodes.form(START_MS);

@@ -1,5 +1,4 @@
 package dev.stardust.chaos.lab;
-import java.util.HashSet;
 
 import dev.stardust.chaos.External;
 import dev.stardust.ops.build.DebianPackages;
@@ -10,6 +9,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -78,8 +78,8 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
                 .results()
                 .map(module -> module.group(1))
                 .collect(Collectors.toCollection(HashSet::new));
- used.addAll(modules.loadOrder(List.of("nfsv4", "nfsd")));
- Path copy = work.resolve(all.getFileName());
+        used.addAll(modules.loadOrder(List.of("nfsv4", "nfsd")));
+        Path copy = work.resolve(all.getFileName());
         try (Stream<Path> files = Files.walk(all)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 String name = file.getFileName().toString();

@@ -57,11 +57,14 @@ final class UpgradeWriter {
 
         LocalCluster.await(VM + " runs on another host", UpgradeCluster.START_MS, () -> isReadyAwayFrom(host, asked));
         requireKept(asked, "the failover");
- requireProgress(asked); }
+        requireProgress(asked);
+    }
 
     private void requireKept(Member asked, String event) {
         String first = shell(asked, "until [ -e /dev/first ]; do sleep 0.2; done; cat /dev/first");
-        require(Long.parseLong(first) >= flushed, flushed + " numbers were flushed, but " + first + " are left after " + event);
+        require(
+                Long.parseLong(first) >= flushed,
+                flushed + " numbers were flushed, but " + first + " are left after " + event);
         require(shell(asked, "awk '$1 != NR' /data/n").isEmpty(), "the file of " + VM + " has gaps");
     }
 

@@ -1,16 +1,18 @@
 package dev.stardust.chaos.jvm;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import java.util.List;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
-import java.nio.file.Files;
-import org.junit.jupiter.api.Test;
-import dev.stardust.chaos.External;
-import java.nio.file.Path;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.chaos.Cli;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 /** Checks through the CLI what a deploy reports about its services, and how everyday changes treat their data. */
 class JvmServiceTest extends OnThreeHosts {
@@ -25,11 +27,11 @@ class JvmServiceTest extends OnThreeHosts {
     }
 
     private static void assertFails(Cli.Answer answer, String cause) {
- assertEquals(6, answer.code(), answer::toString);
- assertTrue(answer.err().contains(cause), answer::toString);
-}
+        assertEquals(6, answer.code(), answer::toString);
+        assertTrue(answer.err().contains(cause), answer::toString);
+    }
 
-private String running() throws Exception {
+    private String running() throws Exception {
         return user.out("ps -q --filter state=running").replace('\n', ' ').strip();
     }
 
@@ -40,7 +42,7 @@ private String running() throws Exception {
         assertTrue(user.out("logs web").contains("starting"));
         user.type("deployment start app").refused(6, "code 127");
         assertFails(deploy("", entry("web", "exit 3", "")), "code 3");
- deploy("", entry("web", IDLE, "")).ok();
+        deploy("", entry("web", IDLE, "")).ok();
 
         assertFails(deploy("", entry("web", IDLE, "env: {A: b}"), broken.replace("web", "worker")), "worker: it");
         assertTrue(user.out("logs --timestamps worker").matches("(?s).*20..-..-..T..:..:..\\....Z starting.*"));
@@ -52,13 +54,14 @@ private String running() throws Exception {
         deploy("--wait", entry("web", "sleep 2; exit 3", "restart: always")).refused(6, "web: it exited");
         String sick = "health: {command: [sh, -c, 'echo no database; false'], intervalS: 1, retries: 1%s}";
         for (String more : List.of("", ", restart: false")) {
- assertFails(deploy("--wait", entry("web", IDLE, sick.formatted(more))), "exit code 1: no database");
-}
+            assertFails(deploy("--wait", entry("web", IDLE, sick.formatted(more))), "exit code 1: no database");
+        }
         for (String command : List.of("inspect web", "explain web", "events")) {
             assertTrue(user.out(command).contains("no database"), command);
         }
         assertTrue(user.out("deployment ls").contains("1 failing"));
-        deploy("--wait", entry("web", IDLE, "health: {command: ['true']}"), entry("once", "true", "")).ok();
+        deploy("--wait", entry("web", IDLE, "health: {command: ['true']}"), entry("once", "true", ""))
+                .ok();
     }
 
     @Test
@@ -96,7 +99,17 @@ private String running() throws Exception {
         Path root = Files.createDirectories(cluster.folder().resolve("release/etc"));
         Files.writeString(root.resolve("os-release"), "ID=fake" + version + "\n");
         String disk = cluster.folder().resolve(version + ".ext4").toString();
-        External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", root.getParent().toString(), disk, "4M"));
+        External.run(
+                60,
+                List.of(
+                        "/sbin/mke2fs",
+                        "-q",
+                        "-t",
+                        "ext4",
+                        "-d",
+                        root.getParent().toString(),
+                        disk,
+                        "4M"));
         user.out("image import --boot --init agent --name next " + disk);
         Picture now = Picture.of(cluster.registry("node-1").now());
         ImageEntry image = now.require(Kind.IMAGES, "image", "next");
@@ -106,22 +119,30 @@ private String running() throws Exception {
     }
 
     private String imageOf(String vm) {
-        return Picture.of(cluster.registry("node-1").now()).vms().get(vm).spec().disks().get(0).origin();
+        return Picture.of(cluster.registry("node-1").now())
+                .vms()
+                .get(vm)
+                .spec()
+                .disks()
+                .get(0)
+                .origin();
     }
 
     @Test
     void theFirstReplicaKeepsTheDataOfTheSingleVmAndBack() throws Exception {
-        String data = "pruneReplicas: true, volumes: [{name: data, path: /data, size: 16MiB, durability: replicated}]"; deploy("", entry("web", IDLE, data)).ok();
+        String data = "pruneReplicas: true, volumes: [{name: data, path: /data, size: 16MiB, durability: replicated}]";
+        deploy("", entry("web", IDLE, data)).ok();
         shell("web", "echo kept >/data/file; sync");
 
         for (int i = 0; i < 2; i++) {
-            deploy("", entry("web", IDLE, "count: 2, env: {A: a" + i + "}, " + data)).ok();
+            deploy("", entry("web", IDLE, "count: 2, env: {A: a" + i + "}, " + data))
+                    .ok();
             assertEquals("kept\n", shell("web-1", "cat /data/file"));
         }
         assertEquals("data\ndata-2\n", user.out("volume ls -q"));
 
         Cli.Answer renamed = deploy("", entry("renamed", IDLE, data)).ok();
- assertTrue(renamed.err().contains("until you run 'stardust rm web-1'"), renamed::toString);
+        assertTrue(renamed.err().contains("until you run 'stardust rm web-1'"), renamed::toString);
         assertEquals("kept\n", shell("renamed", "cat /data/file"));
     }
 
@@ -129,11 +150,13 @@ private String running() throws Exception {
     void onlyARecreationDiscardsTheRootDiskAndOnlyChangesOneEntry() throws Exception {
         String count = "echo x >>/boots; sync; " + IDLE;
         deploy("", entry("a", count, ""), entry("b", count, "recreate: true")).ok();
-        deploy("", entry("a", count, "env: {V: '1'}"), entry("b", count, "env: {V: '1'}, recreate: true")).ok();
+        deploy("", entry("a", count, "env: {V: '1'}"), entry("b", count, "env: {V: '1'}, recreate: true"))
+                .ok();
         assertEquals(List.of("x\nx\n", "x\n"), List.of(shell("a", "cat /boots"), shell("b", "cat /boots")));
 
         user.out("stop b");
-        deploy("--force-recreate --only a", entry("a", count, "env: {V: '2'}"), entry("b", count, "env: {V: unwanted}")).ok();
+        deploy("--force-recreate --only a", entry("a", count, "env: {V: '2'}"), entry("b", count, "env: {V: unwanted}"))
+                .ok();
         assertEquals("x\n", shell("a", "cat /boots"));
         assertEquals("a", running());
         assertFalse(user.out("deployment inspect app").contains("unwanted"));
@@ -143,12 +166,16 @@ private String running() throws Exception {
 
     @Test
     void aOneOffVmGetsAVolumeOnlyWhileItsServiceIsStopped() throws Exception {
-        deploy("", entry("db", IDLE, "volumes: [{name: data, path: /data, size: 16MiB}]")).ok();
+        deploy("", entry("db", IDLE, "volumes: [{name: data, path: /data, size: 16MiB}]"))
+                .ok();
         shell("db", "echo rows >/data/file; sync");
 
         Cli.Answer busy = user.type("deployment run app db cat /data/file");
         assertTrue(busy.code() != 0 && busy.err().contains("stardust exec db"), busy::toString);
-        assertEquals(1, user.type("deployment run --skip-busy-volumes app db cat /data/file").code());
+        assertEquals(
+                1,
+                user.type("deployment run --skip-busy-volumes app db cat /data/file")
+                        .code());
         user.out("stop db");
         user.out("deployment run app db cat /data/file");
         assertEquals("db\n", user.out("ps -q"));
@@ -157,16 +184,23 @@ private String running() throws Exception {
     @Test
     void aScheduledJobRunsAtItsTimeAndNotInADeploy() throws Exception {
         deploy("", entry("yearly", IDLE, "")).ok();
- deploy("", entry("yearly", "echo ran", "schedule: '0 0 29 2 *'"), entry("often", "echo ran; " + IDLE, "schedule: '* * * * *'")).ok();
+        deploy(
+                        "",
+                        entry("yearly", "echo ran", "schedule: '0 0 29 2 *'"),
+                        entry("often", "echo ran; " + IDLE, "schedule: '* * * * *'"))
+                .ok();
 
         user.await("/events?name=often", "", "scheduled run started");
 
         assertEquals("often", running());
         assertEquals("", user.out("logs yearly"));
- user.out("start yearly");
- user.out("wait yearly");
- assertEquals("ran\n", user.out("logs yearly"));
+        user.out("start yearly");
+        user.out("wait yearly");
+        assertEquals("ran\n", user.out("logs yearly"));
         user.out("deployment stop app");
-        assertTrue(Picture.of(cluster.registry("node-1").now()).all(Kind.SCHEDULES).get("app").suspended());
+        assertTrue(Picture.of(cluster.registry("node-1").now())
+                .all(Kind.SCHEDULES)
+                .get("app")
+                .suspended());
     }
 }

@@ -1,17 +1,18 @@
 package dev.stardust.chaos.linux;
-import java.nio.file.Files;
-import dev.stardust.chaos.External;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
-import java.nio.file.Path;
-import java.util.List;
+
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
 /** Deploys the Docker guide's recipe for HTTPS with Debian's Caddy and its internal certificate authority. */
 @Tag("soak")
 @Tag("linux-portable")
@@ -31,9 +32,16 @@ class CaddyRecipeTest {
             Path folder = user.nodes().folder();
             SmallKernel.buildBusybox(cli);
             DebianServers.load(cli, folder);
-            cli.runLong("deploy", "--wait", Files.writeString(folder.resolve("compose.yaml"), "name: shop\n" + recipe).toString()).ok();
+            cli.runLong(
+                            "deploy",
+                            "--wait",
+                            Files.writeString(folder.resolve("compose.yaml"), "name: shop\n" + recipe)
+                                    .toString())
+                    .ok();
             String root = "/data/caddy/pki/authorities/local/root.crt";
-            Path authority = Files.writeString(folder.resolve("root.crt"), user.shell("shop-proxy", "until [ -s " + root + " ]; do sleep 1; done; cat " + root));
+            Path authority = Files.writeString(
+                    folder.resolve("root.crt"),
+                    user.shell("shop-proxy", "until [ -s " + root + " ]; do sleep 1; done; cat " + root));
             assertServed(user, authority);
 
             cli.runLong("migrate", "--restart", "shop-proxy").ok();
@@ -43,8 +51,23 @@ class CaddyRecipeTest {
 
     private static void assertServed(Operator user, Path authority) {
         for (Member host : user.nodes().members()) {
-            String page = External.run(300, List.of("curl", "-fsS", "--noproxy", "*", "--retry", "60", "--retry-delay", "2", "--retry-all-errors", "--cacert", authority.toString(),
-                    "--resolve", "shop.example.org:443:" + host.address(), "https://shop.example.org/group"));
+            String page = External.run(
+                    300,
+                    List.of(
+                            "curl",
+                            "-fsS",
+                            "--noproxy",
+                            "*",
+                            "--retry",
+                            "60",
+                            "--retry-delay",
+                            "2",
+                            "--retry-all-errors",
+                            "--cacert",
+                            authority.toString(),
+                            "--resolve",
+                            "shop.example.org:443:" + host.address(),
+                            "https://shop.example.org/group"));
             assertTrue(page.contains("www-data:x:33:"), page);
         }
     }

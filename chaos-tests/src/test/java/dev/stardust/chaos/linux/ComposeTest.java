@@ -1,6 +1,4 @@
 package dev.stardust.chaos.linux;
-import java.util.stream.IntStream;
-import dev.stardust.chunk.manifest.Sha256;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -8,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -163,20 +163,34 @@ class ComposeTest {
     }
 
     private void assertBoundDirectoryBecomesASharedVolume() throws Exception {
-        Files.writeString(Files.createDirectories(directory.resolve("media/public")).resolve("old"), "before\n");
-        Files.write(directory.resolve("many.env"), IntStream.range(0, 1_000).mapToObj(i -> "OPTION_" + i + "=value " + i).toList());
+        Files.writeString(
+                Files.createDirectories(directory.resolve("media/public")).resolve("old"), "before\n");
+        Files.write(
+                directory.resolve("many.env"),
+                IntStream.range(0, 1_000)
+                        .mapToObj(i -> "OPTION_" + i + "=value " + i)
+                        .toList());
         write(SHARING);
         assertTrue(run("plan").ok().out().contains("--binds volumes"));
         assertContains(run("deploy", "--binds", "volumes"), 0, "into volume share-bind.media");
 
-        assertEquals("value 999 unlimited 777 1048576\n",
-                user.shell("share-writer", "echo $OPTION_999 $(ulimit -l; cat /proc/sys/net/core/somaxconn /proc/sys/vm/max_map_count)"));
+        assertEquals(
+                "value 999 unlimited 777 1048576\n",
+                user.shell(
+                        "share-writer",
+                        "echo $OPTION_999 $(ulimit -l; cat /proc/sys/net/core/somaxconn /proc/sys/vm/max_map_count)"));
         user.out("migrate share-bind-media-" + Sha256.of("share-bind.media").substring(0, 6) + "-nfs");
         user.shell("share-writer", "echo after >/media/public/new; nslookup -type=a outsider 127.0.0.11");
         assertEquals("before\nafter\n", user.shell("share-reader", "cat /public/old /public/new"));
-        String server = user.shell("share-reader", "grep nfs4 /proc/mounts | cut -d: -f1").strip();
-        assertEquals(1, cli.run("exec", "share-outsider", "busybox", "nc", "-w", "5", server, "2049").code());
-        assertEquals(0, cli.run("exec", "share-reader", "nc", "-w", "5", server, "2049").code());
+        String server = user.shell("share-reader", "grep nfs4 /proc/mounts | cut -d: -f1")
+                .strip();
+        assertEquals(
+                1,
+                cli.run("exec", "share-outsider", "busybox", "nc", "-w", "5", server, "2049")
+                        .code());
+        assertEquals(
+                0,
+                cli.run("exec", "share-reader", "nc", "-w", "5", server, "2049").code());
 
         String plan = run("plan").ok().out();
         assertTrue(plan.contains("inotify") && !plan.contains("restart ") && !plan.contains("pins"), plan);

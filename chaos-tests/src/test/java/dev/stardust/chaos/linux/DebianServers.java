@@ -1,13 +1,14 @@
 package dev.stardust.chaos.linux;
-import java.nio.file.Files;
+
+import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.vm.worker.FileTree;
 import dev.stardust.ops.build.BuildCache;
-
+import dev.stardust.vm.worker.FileTree;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import dev.stardust.chaos.Cli;
+
 /** The container image with Debian's WordPress, PHP, MariaDB and Caddy. */
 final class DebianServers {
     private static final String SCRIPT = "src/test/systems/wordpress.sh";
@@ -16,12 +17,16 @@ final class DebianServers {
 
     /** Loads it as the image wordpress. */
     static void load(Cli cli, Path folder) throws Exception {
-        Path cached = BuildCache.folder().resolve("wordpress-" + Sha256.of(Files.readString(Path.of(SCRIPT))).substring(0, 8));
+        Path cached = BuildCache.folder()
+                .resolve("wordpress-"
+                        + Sha256.of(Files.readString(Path.of(SCRIPT))).substring(0, 8));
         if (!Files.exists(cached.resolve("layer.tar"))) {
             FileTree.delete(cached);
             External.run(1800, List.of("bash", SCRIPT, cached.toString()));
         }
-        Path archive = ContainerArchive.write(folder.resolve("wordpress.tar"), "{\"Env\": [\"PATH=/usr/bin\"]}",
+        Path archive = ContainerArchive.write(
+                folder.resolve("wordpress.tar"),
+                "{\"Env\": [\"PATH=/usr/bin\"]}",
                 List.of(Files.readAllBytes(cached.resolve("layer.tar"))));
         cli.runLong("load", "-i", archive.toString()).ok();
     }

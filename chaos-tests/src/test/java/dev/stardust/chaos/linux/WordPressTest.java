@@ -1,35 +1,33 @@
 package dev.stardust.chaos.linux;
+
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import java.util.List;
-import dev.stardust.vm.worker.FileTree;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.concurrent.FutureTask;
-import java.util.Map;
-import java.nio.file.Files;
-import org.junit.jupiter.api.Timeout;
-import dev.stardust.cluster.background.Background;
-import org.junit.jupiter.api.Test;
-import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.chaos.Operator;
-import java.net.http.HttpClient;
-import java.time.ZoneOffset;
+
 import com.fasterxml.jackson.databind.ObjectMapper;
-import org.junit.jupiter.api.Tag;
-import java.util.Base64;
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Path;
-import dev.stardust.ops.build.BuildCache;
-import java.time.Duration;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
-import java.io.IOException;
-import java.util.concurrent.ConcurrentHashMap;
-import java.net.http.HttpRequest;
-import dev.stardust.chaos.External;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.chaos.Cli;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.time.LocalTime;
+import java.time.ZoneOffset;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** Uploads files to Debian's WordPress, whose two web servers and scheduled job share a volume, while everything that can happen to it happens. */
 @Tag("soak")
@@ -75,10 +73,12 @@ class WordPressTest {
             volumes: {data: , uploads: }
             """;
 
-    
     private static final String LOCK = "$f = fopen('" + UPLOADS + "/lock', 'c'); ";
 
-    private final HttpClient http = HttpClient.newBuilder().proxy(HttpClient.Builder.NO_PROXY).version(HttpClient.Version.HTTP_1_1).build();
+    private final HttpClient http = HttpClient.newBuilder()
+            .proxy(HttpClient.Builder.NO_PROXY)
+            .version(HttpClient.Version.HTTP_1_1)
+            .build();
 
     /** The content of each acknowledged upload, by its path. */
     private final Map<String, String> acknowledged = new ConcurrentHashMap<>();
@@ -98,10 +98,12 @@ class WordPressTest {
             user.out("cluster set rebalance off");
             SmallKernel.buildBusybox(cli);
             DebianServers.load(cli, user.nodes().folder());
- file = user.nodes().folder().resolve("compose.yaml");
+            file = user.nodes().folder().resolve("compose.yaml");
             deploy(1);
             String installed = stardust("deployment", "run", "blog", "web", "php", "set-up.php");
-            String password = installed.substring(installed.lastIndexOf("password ") + "password ".length()).strip();
+            String password = installed
+                    .substring(installed.lastIndexOf("password ") + "password ".length())
+                    .strip();
             FutureTask<Void> uploads = new FutureTask<>(() -> upload(password));
             Background.shared().run("uploads", uploads);
             try {
@@ -118,20 +120,25 @@ class WordPressTest {
             }
             uploads.get();
             for (Map.Entry<String, String> upload : acknowledged.entrySet()) {
-                assertEquals(upload.getValue(), send(HttpRequest.newBuilder(URI.create(site + upload.getKey()))).body(), upload.getKey());
+                assertEquals(
+                        upload.getValue(),
+                        send(HttpRequest.newBuilder(URI.create(site + upload.getKey())))
+                                .body(),
+                        upload.getKey());
             }
             System.out.println("all " + acknowledged.size() + " acknowledged uploads are intact");
         }
     }
-
-
 
     private String stardust(String... arguments) throws Exception {
         return cli.runLong(arguments).ok().out();
     }
 
     private void deploy(int version) throws Exception {
-        stardust("deploy", "--wait", Files.writeString(file, PROJECT.formatted(version, UPLOADS)).toString());
+        stardust(
+                "deploy",
+                "--wait",
+                Files.writeString(file, PROJECT.formatted(version, UPLOADS)).toString());
     }
 
     /** Leaves the file server and the job on node-3, and the other VMs elsewhere. */
@@ -150,7 +157,8 @@ class WordPressTest {
     }
 
     private void loseTheFileServersHost(NetworkHosts hosts) throws Exception {
-        stardust("exec", "-d", "blog-web-1", "php", "-r", LOCK + "flock($f, LOCK_EX); touch('/tmp/held'); sleep(9999);");
+        stardust(
+                "exec", "-d", "blog-web-1", "php", "-r", LOCK + "flock($f, LOCK_EX); touch('/tmp/held'); sleep(9999);");
         user.shell("blog-web-1", "until [ -e /tmp/held ]; do sleep 1; done");
         assertEquals("locked", tryLock());
         user.awaitFailoverReady(SERVER);
@@ -158,19 +166,28 @@ class WordPressTest {
 
         long beganNs = System.nanoTime();
         LocalCluster.killHost(hosts.member("node-3"));
-        LocalCluster.await("a write succeeds", LIMIT_MS,
-                () -> assertDoesNotThrow(() -> cli.runLong("exec", "blog-web-2", "sh", "-c", "echo x >" + UPLOADS + "/probe")).code() == 0);
-        System.out.println("the failover stalled writes for " + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs) + " s");
+        LocalCluster.await(
+                "a write succeeds",
+                LIMIT_MS,
+                () -> assertDoesNotThrow(() ->
+                                        cli.runLong("exec", "blog-web-2", "sh", "-c", "echo x >" + UPLOADS + "/probe"))
+                                .code()
+                        == 0);
+        System.out.println("the failover stalled writes for "
+                + TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs) + " s");
 
         awaitUploads("the failover");
         assertEquals("locked", tryLock(), "the lock has survived");
         String runs = "cat " + UPLOADS + "/runs | wc -l";
         String before = user.shell("blog-web-2", runs);
-        LocalCluster.await("the job runs on another host", LIMIT_MS, () -> !assertDoesNotThrow(() -> user.shell("blog-web-2", runs)).equals(before));
+        LocalCluster.await("the job runs on another host", LIMIT_MS, () -> !assertDoesNotThrow(
+                        () -> user.shell("blog-web-2", runs))
+                .equals(before));
     }
 
     private String tryLock() throws Exception {
-        return stardust("exec", "blog-web-2", "php", "-r", LOCK + "echo flock($f, LOCK_EX | LOCK_NB) ? 'free' : 'locked';");
+        return stardust(
+                "exec", "blog-web-2", "php", "-r", LOCK + "echo flock($f, LOCK_EX | LOCK_NB) ? 'free' : 'locked';");
     }
 
     private void awaitUploads(String event) {
@@ -183,15 +200,27 @@ class WordPressTest {
         for (int n = 0; uploading; n++) {
             String content = ("upload " + n + "\n").repeat(5_000);
             try {
-                HttpResponse<String> response = send(HttpRequest.newBuilder(URI.create(site + "/?rest_route=/wp/v2/media"))
-                        .header("Authorization", "Basic " + Base64.getEncoder().encodeToString(("admin:" + password).getBytes(StandardCharsets.UTF_8)))
+                HttpResponse<String> response = send(HttpRequest.newBuilder(
+                                URI.create(site + "/?rest_route=/wp/v2/media"))
+                        .header(
+                                "Authorization",
+                                "Basic "
+                                        + Base64.getEncoder()
+                                                .encodeToString(("admin:" + password).getBytes(StandardCharsets.UTF_8)))
                         .header("Content-Type", "text/plain")
                         .header("Content-Disposition", "attachment; filename=file" + n + ".txt")
                         .POST(HttpRequest.BodyPublishers.ofString(content)));
                 if (response.statusCode() == 201) {
-                    acknowledged.put(URI.create(new ObjectMapper().readTree(response.body()).path("source_url").asText()).getPath(), content);
+                    acknowledged.put(
+                            URI.create(new ObjectMapper()
+                                            .readTree(response.body())
+                                            .path("source_url")
+                                            .asText())
+                                    .getPath(),
+                            content);
                 } else {
-                    System.out.println("upload " + n + " was refused: " + response.statusCode() + " " + response.body().lines().findFirst().orElse(""));
+                    System.out.println("upload " + n + " was refused: " + response.statusCode() + " "
+                            + response.body().lines().findFirst().orElse(""));
                 }
             } catch (IOException e) {
                 System.out.println("upload " + n + " failed: " + e);

@@ -30,7 +30,9 @@ public final class TouchedPages {
     /** Returns the offset of the first data at or after an offset of a sparse file, or -1. Internal: not part of the supported API. */
     public static long nextData(int fd, long offset) {
         long data = Libc.C.lseek(fd, offset, SEEK_DATA);
-        return data < 0 && Libc.errno() == Errno.ENXIO ? -1 : Libc.check(data, "lseek to the next data in the guest's memory file");
+        return data < 0 && Libc.errno() == Errno.ENXIO
+                ? -1
+                : Libc.check(data, "lseek to the next data in the guest's memory file");
     }
 
     /** Adds the pages that hold data in a sparse file that was initially empty. */

@@ -1,5 +1,4 @@
 package dev.stardust.ops.backup;
-import java.util.stream.Collectors;
 
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Sha256;
@@ -54,6 +53,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -237,7 +237,8 @@ public final class BackupRestorer {
                 failures.put("volume " + name, Causes.text(e));
             }
         });
-        new RestoreOrder(backup.vms(), this::status).run(stage -> addVms(stage, true))
+        new RestoreOrder(backup.vms(), this::status)
+                .run(stage -> addVms(stage, true))
                 .forEach((vm, why) -> failures.put("VM " + vm, why));
         if (!failures.isEmpty()) {
             StringBuilder message = new StringBuilder(
@@ -256,20 +257,26 @@ public final class BackupRestorer {
         await(catalog.change(
                 "finishing a restore",
                 picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(startedSetting())), null)));
- return result(List.of());
-}
+        return result(List.of());
+    }
 
-/** Fails if a service has crashed after {@link #run}. */
-void requireRunning() {
- Map<String, String> crashed = new RestoreOrder(backup.vms(), this::status).crashed();
- if (!crashed.isEmpty()) {
-   throw new ClusterException(ErrorCode.REFUSED, "the restore has finished, but these VMs do not run:"
-      + crashed.entrySet().stream().map(vm -> "\n" + vm.getKey() + ": " + vm.getValue()).collect(Collectors.joining())
-      + warnings.stream().map(warning -> "\nwarning: " + warning).collect(Collectors.joining()));
- }
-}
+    /** Fails if a service has crashed after {@link #run}. */
+    void requireRunning() {
+        Map<String, String> crashed = new RestoreOrder(backup.vms(), this::status).crashed();
+        if (!crashed.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the restore has finished, but these VMs do not run:"
+                            + crashed.entrySet().stream()
+                                    .map(vm -> "\n" + vm.getKey() + ": " + vm.getValue())
+                                    .collect(Collectors.joining())
+                            + warnings.stream()
+                                    .map(warning -> "\nwarning: " + warning)
+                                    .collect(Collectors.joining()));
+        }
+    }
 
-/** Volumes that shared a host share one again, because a VM may use several of them. */
+    /** Volumes that shared a host share one again, because a VM may use several of them. */
     private void assignHosts() {
         Picture picture = current();
         List<String> usable = picture.living().stream()

@@ -1,6 +1,4 @@
 package dev.stardust.ops.backup;
-import java.util.Optional;
-import dev.stardust.vm.spec.SharedMount;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -9,12 +7,14 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
@@ -52,8 +52,9 @@ final class RenamedDeployment {
         original.keys(Kind.SECRETS, Kind.SECRET_VERSIONS)
                 .forEach(key -> entries.put(key, original.entries().get(key)));
         entries.put(Kind.DEPLOYMENTS.key(name), original.entries().get(Kind.DEPLOYMENTS.key(oldName)));
-        Optional.ofNullable(original.entries().get(Kind.SCHEDULES.key(oldName))).ifPresent(value -> entries.put(Kind.SCHEDULES.key(name), value));
-warnings.addAll(original.warnings());
+        Optional.ofNullable(original.entries().get(Kind.SCHEDULES.key(oldName)))
+                .ifPresent(value -> entries.put(Kind.SCHEDULES.key(name), value));
+        warnings.addAll(original.warnings());
         if (!original.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("the persistent memory of a copy starts empty");
         }
@@ -117,7 +118,16 @@ warnings.addAll(original.warnings());
                 .id(null)
                 .spread(vm.spread() == null ? null : vm.spread().replaceFirst("^[^/]*", name))
                 .networks(vm.networks().stream().map(this::copy).toList())
-.extras(vm.extras().withShares(vm.extras().shares().stream().map(share -> new SharedMount(renamed(share.volume()), renamed(share.server()), share.path(), share.subpath(), share.readOnly(), share.populate())).toList()))
+                .extras(vm.extras()
+                        .withShares(vm.extras().shares().stream()
+                                .map(share -> new SharedMount(
+                                        renamed(share.volume()),
+                                        renamed(share.server()),
+                                        share.path(),
+                                        share.subpath(),
+                                        share.readOnly(),
+                                        share.populate()))
+                                .toList()))
                 .build()
                 .withRegions(null)
                 .withVolumes(vm.extras().volumes().stream()

@@ -1,14 +1,13 @@
 package dev.stardust.ops.backup;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.scheduler.deploy.StartGate;
-import java.util.function.Supplier;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.deploy.HealthGate;
 import dev.stardust.scheduler.deploy.JobGate;
+import dev.stardust.scheduler.deploy.StartGate;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.VmEntry;
@@ -24,6 +23,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** Starts the VMs of a backup in the order of their deployments' {@code dependsOn}. Blocks. */
@@ -127,26 +127,41 @@ final class RestoreOrder {
         if (awaited == Startup.Condition.STARTED) {
             return Optional.empty();
         }
-        return watch(name, () -> awaited == Startup.Condition.COMPLETED
-                    ? new JobGate(name, nowMs())::observe
-                    : HealthGate.untilVerdict(vm.spec(), BOOT_S, nowMs(), status.apply(name).map(VmView::restarts).orElse(0))::observe);
+        return watch(
+                name,
+                () -> awaited == Startup.Condition.COMPLETED
+                        ? new JobGate(name, nowMs())::observe
+                        : HealthGate.untilVerdict(
+                                vm.spec(),
+                                BOOT_S,
+                                nowMs(),
+                                status.apply(name).map(VmView::restarts).orElse(0))::observe);
     }
 
     /** Waits until the services of all deployments have started. Returns by name why some are down. */
     Map<String, String> crashed() {
         List<VmEntry> services = vms.values().stream()
-                .filter(vm -> !vm.deployment().isEmpty() && !vm.ruled().has(Startup.Role.JOB) && StartGate.applies(vm.spec())).toList();
+                .filter(vm ->
+                        !vm.deployment().isEmpty() && !vm.ruled().has(Startup.Role.JOB) && StartGate.applies(vm.spec()))
+                .toList();
         Map<String, String> failures = new TreeMap<>();
         long beganMs = nowMs();
-        services.forEach(vm -> watch(vm.spec().name(), () -> new StartGate(vm.spec(), BOOT_S, beganMs)::observe).ifPresent(why -> failures.put(vm.spec().name(), why)));
-        if (!services.isEmpty() && RetryPolicy.everyMs(StartGate.SETTLE.toMillis()).start().pause()) {
+        services.forEach(vm -> watch(vm.spec().name(), () -> new StartGate(vm.spec(), BOOT_S, beganMs)::observe)
+                .ifPresent(why -> failures.put(vm.spec().name(), why)));
+        if (!services.isEmpty()
+                && RetryPolicy.everyMs(StartGate.SETTLE.toMillis()).start().pause()) {
             long deadlineMs = nowMs() + StartGate.SHUTDOWN.toMillis();
- services.stream().map(vm -> vm.spec().name()).forEach(name -> watch(name, () -> (view, nowMs) -> view != null && StartGate.isExiting(view) && nowMs < deadlineMs
-     ? Optional.empty()
-     : Optional.of(Optional.ofNullable(view).flatMap(StartGate::crash).map(why -> VmReply.failed(name, ErrorCode.REFUSED, why)).orElse(VmReply.done(name))))
-   .ifPresent(why -> failures.put(name, why)));
-}
-return failures;
+            services.stream().map(vm -> vm.spec().name()).forEach(name -> watch(
+                            name,
+                            () -> (view, nowMs) -> view != null && StartGate.isExiting(view) && nowMs < deadlineMs
+                                    ? Optional.empty()
+                                    : Optional.of(Optional.ofNullable(view)
+                                            .flatMap(StartGate::crash)
+                                            .map(why -> VmReply.failed(name, ErrorCode.REFUSED, why))
+                                            .orElse(VmReply.done(name))))
+                    .ifPresent(why -> failures.put(name, why)));
+        }
+        return failures;
     }
 
     private static String withHint(String name, String why) {

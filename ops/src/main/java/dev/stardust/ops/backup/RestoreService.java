@@ -89,7 +89,7 @@ public final class RestoreService {
         if (request.download() && only == null) {
             bucketTier.download(source, job::progress);
         }
-restorer.requireRunning();
+        restorer.requireRunning();
         return result;
     }
 }

@@ -1,5 +1,4 @@
 package dev.stardust.ops.deployment;
-import dev.stardust.ops.compose.Binds;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.membership.Hosts;
@@ -9,6 +8,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.api.Job;
+import dev.stardust.ops.compose.Binds;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -186,17 +186,20 @@ public record DeploymentChanges(
                                 + ": see 'stardust deployment history " + name + "'");
             }
             requireSameBinds(all.get(wanted), all.lastEntry().getValue(), wanted);
-return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
+            return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
     }
 
     private static void requireSameBinds(Revision wanted, Revision current, int number) {
- if (current.packed() != null && !Binds.rememberedIn(wanted.text()).equals(Binds.rememberedIn(current.text()))) {
-   throw new ClusterException(ErrorCode.CONFLICT, "cannot roll back to revision " + number + ": it was deployed with other --binds, so its services would see outdated files. Deploy the earlier Compose file instead");
- }
-}
+        if (current.packed() != null && !Binds.rememberedIn(wanted.text()).equals(Binds.rememberedIn(current.text()))) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot roll back to revision " + number
+                            + ": it was deployed with other --binds, so its services would see outdated files. Deploy the earlier Compose file instead");
+        }
+    }
 
-/**
+    /**
      * Returns the latest revision that differs from the current one, or null. A rolled-back update repeats a revision.
      */
     static Integer previousRevision(NavigableMap<Integer, Revision> all) {

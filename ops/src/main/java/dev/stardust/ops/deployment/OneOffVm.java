@@ -132,12 +132,15 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
     }
 
     /** Bound directories are on the service's host, whichever node has received the request. */
-String hostOr(String requested) {
- return !requested.isEmpty() || service.extras().folders().isEmpty() ? requested
-   : picture.find(Kind.PLACEMENTS, service.name()).map(place -> picture.hostName(place.host())).orElse(requested);
-}
+    String hostOr(String requested) {
+        return !requested.isEmpty() || service.extras().folders().isEmpty()
+                ? requested
+                : picture.find(Kind.PLACEMENTS, service.name())
+                        .map(place -> picture.hostName(place.host()))
+                        .orElse(requested);
+    }
 
-private boolean isFree(VolumeMount mount, Set<String> active) {
+    private boolean isFree(VolumeMount mount, Set<String> active) {
         return picture.usersOf(mount.name()).stream()
                 .filter(active::contains)
                 .flatMap(user -> picture.vms().get(user).spec().extras().volumes().stream())

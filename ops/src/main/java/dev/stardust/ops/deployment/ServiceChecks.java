@@ -14,7 +14,6 @@ import dev.stardust.scheduler.deploy.LastOutput;
 import dev.stardust.scheduler.deploy.StartGate;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
@@ -26,7 +25,6 @@ import dev.stardust.vm.spec.Startup;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -52,28 +50,33 @@ public record ServiceChecks(Supplier<Catalog> catalog, Supplier<HostDesk> hostDe
         List<Vms.Vm> services = services(done).stream()
                 .filter(vm -> StartGate.applies(specOf(vm)))
                 .toList();
-        boolean untouched = restarted(done).isEmpty() && services.stream().allMatch(vm -> vm.uptimeMs() != null && vm.uptimeMs() > elapsedMs);
- return untouched || services.isEmpty() ? CompletableFuture.completedStage(done)
-   : Hosts.later(StartGate.SETTLE, () -> check(done, services, vm -> crashOf(vm, nowMs() + StartGate.SHUTDOWN.toMillis())));
-}
+        boolean untouched = restarted(done).isEmpty()
+                && services.stream().allMatch(vm -> vm.uptimeMs() != null && vm.uptimeMs() > elapsedMs);
+        return untouched || services.isEmpty()
+                ? CompletableFuture.completedStage(done)
+                : Hosts.later(
+                        StartGate.SETTLE,
+                        () -> check(done, services, vm -> crashOf(vm, nowMs() + StartGate.SHUTDOWN.toMillis())));
+    }
 
-private CompletionStage<Optional<String>> crashOf(Vms.Vm vm, long deadlineMs) {
- return look(vm).thenCompose(view -> view.filter(StartGate::isExiting).isPresent() && nowMs() < deadlineMs
-    ? Hosts.later(POLL, () -> crashOf(vm, deadlineMs))
-    : CompletableFuture.completedStage(view.flatMap(StartGate::crash)));
-}
+    private CompletionStage<Optional<String>> crashOf(Vms.Vm vm, long deadlineMs) {
+        return look(vm).thenCompose(view -> view.filter(StartGate::isExiting).isPresent() && nowMs() < deadlineMs
+                ? Hosts.later(POLL, () -> crashOf(vm, deadlineMs))
+                : CompletableFuture.completedStage(view.flatMap(StartGate::crash)));
+    }
 
-private static Set<String> restarted(Plan done) {
- return done.changes().stream()
-                .filter(change -> !change.change().equals(VmChange.Kind.SAME.label()) && !change.change().equals("live"))
+    private static Set<String> restarted(Plan done) {
+        return done.changes().stream()
+                .filter(change -> !change.change().equals(VmChange.Kind.SAME.label())
+                        && !change.change().equals("live"))
                 .map(Change::vm)
                 .collect(Collectors.toSet());
-}
+    }
 
-/** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
+    /** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
     public CompletionStage<Plan> awaitHealthy(Plan done) {
         Set<String> restarted = restarted(done);
-return check(done, services(done), vm -> {
+        return check(done, services(done), vm -> {
             int restarts = restarted.contains(vm.name()) || vm.restarts() == null ? 0 : vm.restarts();
             CompletableFuture<Optional<String>> result = new CompletableFuture<>();
             poll(vm, HealthGate.untilVerdict(specOf(vm), StartGate.BOOT_S, STABLE_S, nowMs(), restarts), result);
@@ -92,8 +95,6 @@ return check(done, services(done), vm -> {
                     () -> Background.shared().after("deploy-wait", POLL.toMillis(), () -> poll(vm, gate, result)));
         });
     }
-
-
 
     private List<Vms.Vm> services(Plan done) {
         Picture picture = catalog.get().now();

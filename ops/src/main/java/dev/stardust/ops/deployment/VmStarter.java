@@ -1,6 +1,4 @@
 package dev.stardust.ops.deployment;
-import java.util.Map;
-import dev.stardust.vm.catalog.Revision;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -27,6 +25,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
@@ -35,6 +34,7 @@ import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -110,7 +110,8 @@ public record VmStarter(
                     OneOffVm vm = OneOffVm.of(picture, request, job.caller());
                     return vms.list()
                             .thenApply(all -> new DeploymentSpec(vm.deployment(), List.of(vm.spec(all))))
-                            .thenCompose(spec -> resolver.resolved(spec, "", vm.hostOr(host), null, vm.revision(), job.caller()));
+                            .thenCompose(spec ->
+                                    resolver.resolved(spec, "", vm.hostOr(host), null, vm.revision(), job.caller()));
                 })
                 .thenCompose(wanted -> submit(
                         "",
@@ -243,16 +244,29 @@ public record VmStarter(
     }
 
     /** Adds a line for each VM that is no longer wanted, but keeps its successor from failing over. */
-private List<String> withSurplus(String deployment, List<String> news) {
- Picture picture = catalog.get().now();
- Map.Entry<Integer, Revision> last = deployment.isEmpty() ? null : Revision.all(picture, deployment).lastEntry();
- List<String> sharing = last == null ? List.of() : picture.index().vmsOf(deployment).stream()
-     .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null && picture.usersOf(volume.name()).size() > 1)).toList();
- return sharing.isEmpty() ? news : Stream.concat(Stream.ofNullable(news).flatMap(List::stream),
-     sharing.stream().filter(last.getValue().vmNames().negate()).map(vm -> "warning: the VM that has taken over a volume of " + vm + " cannot fail over until you run 'stardust rm " + vm + "'")).toList();
-}
+    private List<String> withSurplus(String deployment, List<String> news) {
+        Picture picture = catalog.get().now();
+        Map.Entry<Integer, Revision> last =
+                deployment.isEmpty() ? null : Revision.all(picture, deployment).lastEntry();
+        List<String> sharing = last == null
+                ? List.of()
+                : picture.index().vmsOf(deployment).stream()
+                        .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream()
+                                .anyMatch(volume -> volume.replicated() != null
+                                        && picture.usersOf(volume.name()).size() > 1))
+                        .toList();
+        return sharing.isEmpty()
+                ? news
+                : Stream.concat(
+                                Stream.ofNullable(news).flatMap(List::stream),
+                                sharing.stream()
+                                        .filter(last.getValue().vmNames().negate())
+                                        .map(vm -> "warning: the VM that has taken over a volume of " + vm
+                                                + " cannot fail over until you run 'stardust rm " + vm + "'"))
+                        .toList();
+    }
 
-private List<String> withHold(String deployment, List<String> news) {
+    private List<String> withHold(String deployment, List<String> news) {
         boolean held = RolloutEntry.held(catalog.get().now(), deployment).isPresent();
         return !held
                 ? news

@@ -106,9 +106,11 @@ public record VmRestorer(
         if (snapshot.ran()) {
             return null;
         }
-if (snapshot.spec().extras().usesNfs()) {
- return snapshot.spec().extras().fileServer() ? "It boots from the saved disks. Restart the VMs that mount its volume." : "It boots from the saved disks. Its shared volumes were not rolled back.";
-}
+        if (snapshot.spec().extras().usesNfs()) {
+            return snapshot.spec().extras().fileServer()
+                    ? "It boots from the saved disks. Restart the VMs that mount its volume."
+                    : "It boots from the saved disks. Its shared volumes were not rolled back.";
+        }
         return snapshot.spec().extras().folders().isEmpty()
                 ? "It boots from the saved disks, because the snapshot has no memory."
                 : "It boots from the saved disks, because memory cannot be saved with a host directory. The files in host directories were not rolled back.";

@@ -1,6 +1,4 @@
 package dev.stardust.ops.backup;
-import dev.stardust.vm.spec.SharedMount;
-import dev.stardust.vm.spec.Extras;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -13,7 +11,9 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
@@ -34,8 +34,10 @@ class RenamedDeploymentTest {
         assertEquals("trial/web", web.spec().spread());
         assertNull(web.spec().id());
         assertEquals("trial-data", web.spec().extras().volumes().get(0).name());
-        assertEquals(List.of(new SharedMount("trial-media", "trial-media-nfs", "/m", null, false, false)), web.spec().extras().shares());
-ClusterInterface network = new ClusterInterface(List.of("trial-back"), List.of("www"), "trial-", null, null);
+        assertEquals(
+                List.of(new SharedMount("trial-media", "trial-media-nfs", "/m", null, false, false)),
+                web.spec().extras().shares());
+        ClusterInterface network = new ClusterInterface(List.of("trial-back"), List.of("www"), "trial-", null, null);
         assertEquals(
                 List.of(new ResolvedSpec.Nic(null, null, 1370, 0, null, null, network)),
                 web.spec().networks());
@@ -63,7 +65,10 @@ ClusterInterface network = new ClusterInterface(List.of("trial-back"), List.of("
             ResolvedSpec spec = ResolvedSpec.builder()
                     .name(name)
                     .id("1".repeat(32))
-.extras(Extras.builder().build().withShares(List.of(new SharedMount("shop-media", "shop-media-nfs", "/m", null, false, false))))
+                    .extras(Extras.builder()
+                            .build()
+                            .withShares(
+                                    List.of(new SharedMount("shop-media", "shop-media-nfs", "/m", null, false, false))))
                     .spread("shop/" + name)
                     .networks(List.of(
                             new ResolvedSpec.Nic(null, "02:53:44:00:01:02", 1370, 0, ports, "10.0.0.2", network)))

@@ -1,17 +1,17 @@
 package dev.stardust.ops.backup;
-import dev.stardust.vm.spec.Workload;
-import dev.stardust.vm.catalog.ImageLinux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.vm.actor.GuestView;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Startup.Condition;
+import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -95,20 +95,27 @@ class RestoreOrderTest {
         assertTrue(steps.contains("start blog-web") && !steps.contains("start shop-api"), steps.toString());
     }
 
+    @Test
+    void reportsOnlyAServiceThatHasCrashedAndStaysDown() {
+        VmEntry web = vms.get("blog-web");
+        vms.put(
+                "blog-web",
+                web.with(web.spec().toBuilder()
+                        .linux(new ImageLinux(null, null, null, "/dev/vda", "ext4", "/sbin/init", "ro"))
+                        .workload(Workload.builder().command(List.of("web")).build())
+                        .build()));
 
-@Test
-void reportsOnlyAServiceThatHasCrashedAndStaysDown() {
-  VmEntry web = vms.get("blog-web");
-  vms.put("blog-web", web.with(web.spec().toBuilder()
-        .linux(new ImageLinux(null, null, null, "/dev/vda", "ext4", "/sbin/init", "ro"))
-        .workload(Workload.builder().command(List.of("web")).build()).build()));
+        assertEquals(Map.of("blog-web", "it exited: why. See 'stardust logs blog-web'"), crashed(3, false));
+        assertEquals(Map.of(), crashed(3, true));
+        assertEquals(Map.of(), crashed(0, false));
+    }
 
-  assertEquals(Map.of("blog-web", "it exited: why. See 'stardust logs blog-web'"), crashed(3, false));
-  assertEquals(Map.of(), crashed(3, true));
-  assertEquals(Map.of(), crashed(0, false));
-}
-
-private Map<String, String> crashed(int exitCode, boolean restarts) {
-  return new RestoreOrder(vms, vm -> Optional.of(new VmView(vm, "stopped", "why", 1, 0, "", 0, "", null, exitCode, restarts, 0, null, null, null, null))).crashed();
-}
+    private Map<String, String> crashed(int exitCode, boolean restarts) {
+        return new RestoreOrder(
+                        vms,
+                        vm -> Optional.of(new VmView(
+                                vm, "stopped", "why", 1, 0, "", 0, "", null, exitCode, restarts, 0, null, null, null,
+                                null)))
+                .crashed();
+    }
 }

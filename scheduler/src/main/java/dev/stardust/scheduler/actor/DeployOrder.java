@@ -85,7 +85,8 @@ final class DeployOrder {
 
     /** Returns the volumes that a VM gives up by stopping or restarting. */
     private static Stream<VolumeMount> released(Step step) {
-        if (step.change().restarts() && step.before() != null) { return step.before().spec().extras().volumes().stream().filter(had -> volumes(step)
+        if (step.change().restarts() && step.before() != null) {
+            return step.before().spec().extras().volumes().stream().filter(had -> volumes(step)
                     .noneMatch(volume -> volume.name().equals(had.name())));
         }
         return step.change().kind() == VmChange.Kind.STOP ? volumes(step) : Stream.empty();

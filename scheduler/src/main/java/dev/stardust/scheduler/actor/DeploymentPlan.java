@@ -158,7 +158,8 @@ public final class DeploymentPlan {
         if (!options.back()) {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
         }
-        if (!options.scaled().isEmpty()) { ApplicationPlan.requireNotHalted(picture, deployment);
+        if (!options.scaled().isEmpty()) {
+            ApplicationPlan.requireNotHalted(picture, deployment);
         }
         if (options.partial()) {
             ApplicationPlan.requireCurrent(picture, deployment, options.revision());

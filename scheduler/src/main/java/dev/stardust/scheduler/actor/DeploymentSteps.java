@@ -227,7 +227,7 @@ final class DeploymentSteps {
     private Phase following() {
         return switch (phase) {
             case UNMOUNTING -> failures.isEmpty() ? Phase.RELEASING : undo(false);
- case RELEASING -> failures.isEmpty() ? Phase.STARTING : undo(false);
+            case RELEASING -> failures.isEmpty() ? Phase.STARTING : undo(false);
             case RETURNING -> Phase.GOING_BACK;
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : afterFailure();
             case CHANGING -> isStepwise() && !failures.isEmpty() ? afterFailure() : afterStage();
@@ -263,10 +263,10 @@ final class DeploymentSteps {
             return Phase.ENDED;
         }
         return undo(phase == Phase.CHANGING);
-}
+    }
 
-private Phase undo(boolean wasChanging) {
- rolledBack = wasChanging || !changed.isEmpty();
+    private Phase undo(boolean wasChanging) {
+        rolledBack = wasChanging || !changed.isEmpty();
         return rolledBack ? Phase.RETURNING : Phase.REMOVING;
     }
 

@@ -65,7 +65,8 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     }
 
     private CompletionStage<Void> removeFromHost(HostDesk hosts, String host, VmEntry entry) {
-        boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly()) || !entry.spec().extras().shares().isEmpty();
+        boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly())
+                || !entry.spec().extras().shares().isEmpty();
         return hosts.look(host, vm)
                 .thenCompose(view -> {
                     boolean runs = view.filter(v -> v.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING))

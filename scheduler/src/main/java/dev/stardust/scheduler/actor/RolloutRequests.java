@@ -112,14 +112,20 @@ final class RolloutRequests {
     /** Creates a scheduled job without running it. An existing one gets its new settings at its next run. */
     CompletionStage<VmReply> prepareJob(Step step) {
         if (step.before() != null && step.before().ruled().schedule() == null) {
-  return shutDown(step).thenCompose(reply -> reply.ok() ? createJob(step) : CompletableFuture.completedStage(reply));
-}
-return createJob(step);
-}
+            return shutDown(step)
+                    .thenCompose(reply -> reply.ok() ? createJob(step) : CompletableFuture.completedStage(reply));
+        }
+        return createJob(step);
+    }
 
-private CompletionStage<VmReply> createJob(Step step) {
-return applyEntry(step).thenCompose(written -> hosts.look(step.place().host(), step.vm()))
- .thenCompose(view -> view.isPresent() || (step.before() != null && !catalog.now().living().contains(step.place().host()))
+    private CompletionStage<VmReply> createJob(Step step) {
+        return applyEntry(step)
+                .thenCompose(written -> hosts.look(step.place().host(), step.vm()))
+                .thenCompose(view -> view.isPresent()
+                                || (step.before() != null
+                                        && !catalog.now()
+                                                .living()
+                                                .contains(step.place().host()))
                         ? done(step)
                         : ask(
                                 step,

@@ -87,11 +87,17 @@ final class VmSteps {
                             + ": choose another name, or remove it with 'stardust rm " + name
                             + "' (add --force if it is running)");
         }
-        if (isKeptByScale(before)) { return hasLostServer(before) ? changed(before, before, place, List.of(DeploymentPlan.RESTART), false, false) : new Step(
-                    VmChange.of(name, place.host(), options.reaches(wanted) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
-                    before,
-                    before,
-                    place);
+        if (isKeptByScale(before)) {
+            return hasLostServer(before)
+                    ? changed(before, before, place, List.of(DeploymentPlan.RESTART), false, false)
+                    : new Step(
+                            VmChange.of(
+                                    name,
+                                    place.host(),
+                                    options.reaches(wanted) ? VmChange.Kind.SAME : VmChange.Kind.GONE),
+                            before,
+                            before,
+                            place);
         }
         ContainerRules.requireSameRuntime(before.spec(), wanted.spec());
         requireLocalHostDirectories(wanted, before, place);

@@ -42,7 +42,8 @@ public final class DueJobs {
                 long lastS = before.checkedS().getOrDefault(vm, now.getEpochSecond());
                 Instant from = Instant.ofEpochSecond(
                         Math.max(lastS, now.minus(CATCH_UP).getEpochSecond()));
-                boolean runs = picture.goingTo(vm).isEmpty() && canStart(picture, vm)
+                boolean runs = picture.goingTo(vm).isEmpty()
+                        && canStart(picture, vm)
                         && schedule.nextAfter(from)
                                 .filter(next -> !next.isAfter(now))
                                 .isPresent();
@@ -63,7 +64,9 @@ public final class DueJobs {
                 due);
     }
 
-private static boolean canStart(Picture picture, String vm) {
- return picture.find(Kind.PLACEMENTS, vm).filter(place -> picture.living().contains(place.host()) || picture.hasKilled(place.host(), vm)).isPresent();
-}
+    private static boolean canStart(Picture picture, String vm) {
+        return picture.find(Kind.PLACEMENTS, vm)
+                .filter(place -> picture.living().contains(place.host()) || picture.hasKilled(place.host(), vm))
+                .isPresent();
+    }
 }

@@ -56,13 +56,15 @@ public final class HealthGate {
      * @param view the VM's status; null if its host reports none
      */
     public Optional<VmReply> observe(VmView view, long nowMs) {
-        if (view != null && view.guest().health().equals("unhealthy")) { return failed(view.guest().whyUnhealthy()); }
+        if (view != null && view.guest().health().equals("unhealthy")) {
+            return failed(view.guest().whyUnhealthy());
+        }
         if (view != null
                 && (view.restarts() > earlierRestarts
                         || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
             return failed("it exited" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
         }
-        
+
         healthySinceMs = view != null && isHealthy(view) ? Math.min(healthySinceMs, nowMs) : NOT_YET;
         if (healthySinceMs == NOT_YET) {
             return nowMs < deadlineMs

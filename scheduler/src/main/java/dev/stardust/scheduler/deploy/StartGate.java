@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.deploy;
-import java.time.Duration;
 
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -16,25 +16,28 @@ public final class StartGate {
     /** How long a guest may take to boot. */
     public static final int BOOT_S = 300;
 
-/** A command that fails at once has exited after this time. */
-public static final Duration SETTLE = Duration.ofMillis(500);
+    /** A command that fails at once has exited after this time. */
+    public static final Duration SETTLE = Duration.ofMillis(500);
 
-/** How long to wait for a VM to stop after its command has exited. */
-public static final Duration SHUTDOWN = Duration.ofSeconds(30);
+    /** How long to wait for a VM to stop after its command has exited. */
+    public static final Duration SHUTDOWN = Duration.ofSeconds(30);
 
     /** The exit codes for a failed set-up, a program that cannot be executed, and one that does not exist. */
     private static final Set<Integer> NOT_STARTED = Set.of(125, 126, 127);
 
     private final ResolvedSpec vm;
     private final int bootS;
-private final long deadlineMs;
+    private final long deadlineMs;
 
-public StartGate(ResolvedSpec vm, long nowMs) { this(vm, BOOT_S, nowMs); }
+    public StartGate(ResolvedSpec vm, long nowMs) {
+        this(vm, BOOT_S, nowMs);
+    }
 
-public StartGate(ResolvedSpec vm, int bootS, long nowMs) {
- this.vm = vm; this.bootS = bootS;
- deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(bootS);
-}
+    public StartGate(ResolvedSpec vm, int bootS, long nowMs) {
+        this.vm = vm;
+        this.bootS = bootS;
+        deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(bootS);
+    }
 
     /** Whether the guest agent has anything to start or mount that can fail. */
     public static boolean applies(ResolvedSpec vm) {
@@ -49,19 +52,23 @@ public StartGate(ResolvedSpec vm, int bootS, long nowMs) {
     }
 
     /** Returns why a VM is down, if its command could not start, or has crashed and is not going to restart. */
-public static Optional<String> crash(VmView view) {
-  return couldNotStart(view) || (isDown(view) && !view.toRun() && !hasCompleted(view)) ? Optional.of("it exited: " + view.reason()) : Optional.empty();
-}
+    public static Optional<String> crash(VmView view) {
+        return couldNotStart(view) || (isDown(view) && !view.toRun() && !hasCompleted(view))
+                ? Optional.of("it exited: " + view.reason())
+                : Optional.empty();
+    }
 
-/** Whether the VM's command has exited, but {@link #crash} cannot tell the outcome yet. */
-public static boolean isExiting(VmView view) { return view.in(VmState.STOPPING) && view.exitCode() != null; }
+    /** Whether the VM's command has exited, but {@link #crash} cannot tell the outcome yet. */
+    public static boolean isExiting(VmView view) {
+        return view.in(VmState.STOPPING) && view.exitCode() != null;
+    }
 
-/** Whether the VM is down without a failure. */
-public static boolean hasCompleted(VmView view) {
-  return isDown(view) && !view.in(VmState.FAILED) && Objects.requireNonNullElse(view.exitCode(), 0) == 0;
-}
+    /** Whether the VM is down without a failure. */
+    public static boolean hasCompleted(VmView view) {
+        return isDown(view) && !view.in(VmState.FAILED) && Objects.requireNonNullElse(view.exitCode(), 0) == 0;
+    }
 
-public static boolean isDown(VmView view) {
+    public static boolean isDown(VmView view) {
         return view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
     }
 

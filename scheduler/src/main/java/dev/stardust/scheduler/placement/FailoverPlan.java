@@ -235,7 +235,10 @@ public final class FailoverPlan {
     /** Returns what ties a VM to its host even while it is stopped. */
     static Optional<String> relocationObstacle(Picture picture, VmEntry entry) {
         if (entry.awaitsHost()) {
-            return Optional.of(entry.ruled().schedule() == null ? "a deploy is changing it" : "it has not run since a deploy changed it");
+            return Optional.of(
+                    entry.ruled().schedule() == null
+                            ? "a deploy is changing it"
+                            : "it has not run since a deploy changed it");
         }
         if (entry.passing() != null) {
             return Optional.of("it was started with --rm, so a restart would remove it");

@@ -1,21 +1,23 @@
 package dev.stardust.scheduler.deploy;
-import dev.stardust.vm.catalog.Placement;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import dev.stardust.vm.catalog.ScheduleEntry;
-import java.util.List;
-import java.time.Duration;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.VmEntry;
-import java.time.Instant;
-import org.junit.jupiter.api.Test;
-import dev.stardust.vm.spec.VmSpec;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.spec.SpecException;
+
 import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.ScheduleEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.VmSpec;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 class DueJobsTest {
     private static final Instant NOON = Instant.parse("2027-01-04T12:00:00Z");
@@ -23,9 +25,23 @@ class DueJobsTest {
     private Picture picture = deployed("{name: report, schedule: '30 13 * * mon-fri', timeZone: Europe/Berlin}");
 
     private static Picture deployed(String entry) {
-        VmSpec spec = DeploymentSpec.parse("app.yaml", "name: app\nvms: [" + entry + "]").vms().get(0);
-        VmEntry vm = VmEntry.of(spec, ResolvedSpec.builder().name(spec.name()).boot(spec.boot()).cpus(spec.cpus()).build(), "app", "");
-        return Picture.of(RegistryState.EMPTY).with(List.of(Kind.VMS.put(spec.name(), vm), Kind.PLACEMENTS.put(spec.name(), new Placement("a", 1)), Kind.ALIVE.put("a", "boot")));
+        VmSpec spec = DeploymentSpec.parse("app.yaml", "name: app\nvms: [" + entry + "]")
+                .vms()
+                .get(0);
+        VmEntry vm = VmEntry.of(
+                spec,
+                ResolvedSpec.builder()
+                        .name(spec.name())
+                        .boot(spec.boot())
+                        .cpus(spec.cpus())
+                        .build(),
+                "app",
+                "");
+        return Picture.of(RegistryState.EMPTY)
+                .with(List.of(
+                        Kind.VMS.put(spec.name(), vm),
+                        Kind.PLACEMENTS.put(spec.name(), new Placement("a", 1)),
+                        Kind.ALIVE.put("a", "boot")));
     }
 
     /** Each call stands for another leader, which knows only the cluster state. */
@@ -46,15 +62,15 @@ class DueJobsTest {
     }
 
     @Test
-void aRunWaitsForAHostThatReboots() {
- claimAt(Duration.ZERO);
- picture = picture.with(List.of(Kind.ALIVE.delete("a")));
- assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
- picture = picture.with(List.of(Kind.ALIVE.put("a", "next boot")));
- assertEquals(List.of("report"), claimAt(Duration.ofMinutes(35)));
-}
+    void aRunWaitsForAHostThatReboots() {
+        claimAt(Duration.ZERO);
+        picture = picture.with(List.of(Kind.ALIVE.delete("a")));
+        assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
+        picture = picture.with(List.of(Kind.ALIVE.put("a", "next boot")));
+        assertEquals(List.of("report"), claimAt(Duration.ofMinutes(35)));
+    }
 
-@Test
+    @Test
     void onlyARecentMissedRunIsMadeUp() {
         claimAt(Duration.ZERO);
         assertEquals(List.of(), claimAt(Duration.ofHours(2)));
@@ -71,8 +87,14 @@ void aRunWaitsForAHostThatReboots() {
 
     @Test
     void refusesSchedulesThatCannotRun() {
-        for (String fields : List.of("schedule: '* * *'", "schedule: '61 * * * *'", "schedule: '0 0 30 2 *'", "schedule: '*/0 * * * *'",
-                "schedule: '@daily', timeZone: Mars/Olympus", "schedule: '@daily', restart: always", "timeZone: UTC")) {
+        for (String fields : List.of(
+                "schedule: '* * *'",
+                "schedule: '61 * * * *'",
+                "schedule: '0 0 30 2 *'",
+                "schedule: '*/0 * * * *'",
+                "schedule: '@daily', timeZone: Mars/Olympus",
+                "schedule: '@daily', restart: always",
+                "timeZone: UTC")) {
             assertThrows(SpecException.class, () -> deployed("{name: a, " + fields + "}"), fields);
         }
     }

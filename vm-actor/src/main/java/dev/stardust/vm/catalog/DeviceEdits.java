@@ -45,7 +45,7 @@ public final class DeviceEdits {
                     ErrorCode.REFUSED, vm, "a mount needs a Linux image with the guest agent. Add a disk instead");
         }
         List<String> paths = vm.extras().mountPoints();
-requireBelow(vm, paths.size(), VmLimits.MAX_MOUNTS, "volumes and host directories");
+        requireBelow(vm, paths.size(), VmLimits.MAX_MOUNTS, "volumes and host directories");
         Set<String> tmpfs = vm.workload() == null || vm.workload().guest().tmpfs() == null
                 ? Set.of()
                 : vm.workload().guest().tmpfs().keySet();

@@ -1,9 +1,9 @@
 package dev.stardust.vm.qemu;
-import dev.stardust.hypervisor.memory.TouchedPages;
-import dev.stardust.hypervisor.memory.GuestMemory;
 
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.ForeignWrites;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.TouchedPages;
 
 /**
  * Tracks dirty guest pages through the kernel's write protection. The result is exact, and clean pages cost almost
@@ -37,7 +37,8 @@ final class DirtyByKernel implements WriteLog {
     @Override
     public void refresh() {
         if (clone == null) {
-            // Write protection gives every page of a shared mapping a page table entry, which a scan would have to read.
+            // Write protection gives every page of a shared mapping a page table entry, which a scan would have to
+            // read.
             used.forEach((offset, bytes) -> writes.collect(fresh, offset, bytes));
         } else {
             writes.collect(fresh);

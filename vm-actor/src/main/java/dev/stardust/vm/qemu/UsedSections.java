@@ -1,4 +1,5 @@
 package dev.stardust.vm.qemu;
+
 import java.util.BitSet;
 import java.util.function.LongUnaryOperator;
 

@@ -394,6 +394,8 @@ public record Extras(
         }
     }
 
-/** Internal: not part of the supported API. */
-public Extras withShares(List<SharedMount> others) { return toBuilder().shares(others).build(); }
+    /** Internal: not part of the supported API. */
+    public Extras withShares(List<SharedMount> others) {
+        return toBuilder().shares(others).build();
+    }
 }

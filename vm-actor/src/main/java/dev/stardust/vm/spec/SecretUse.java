@@ -40,7 +40,7 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
     }
 
     /** Parses a match of {@link #REFERENCE}. */
-static SecretUse of(String reference, String name, GuestFile file) {
+    static SecretUse of(String reference, String name, GuestFile file) {
         String[] parts = reference.split("@", 2);
         return new SecretUse(parts[0], parts.length == 1 ? null : parts[1], name, file);
     }

@@ -1,23 +1,26 @@
 package dev.stardust.vm.actor;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.time.Instant;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
+
 import dev.stardust.hypervisor.platform.SerialLog;
-import java.util.stream.IntStream;
-import java.nio.file.Files;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Test;
+import java.util.stream.IntStream;
 import org.agrona.concurrent.UnsafeBuffer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class TimedLogTest {
     @Test
     void eachLineGetsOneTimestampHoweverThePartsAreCut(@TempDir Path vms) throws Exception {
         SerialLogs logs = new SerialLogs(vms, Runnable::run);
         Files.createDirectories(logs.file("web").getParent());
-        String text = IntStream.range(0, 30_000).mapToObj(i -> "line " + i + "\n").collect(Collectors.joining());
+        String text =
+                IntStream.range(0, 30_000).mapToObj(i -> "line " + i + "\n").collect(Collectors.joining());
         long beforeMs = System.currentTimeMillis();
         try (SerialLog log = new SerialLog(logs.file("web"))) {
             log.output(new UnsafeBuffer(text.getBytes(StandardCharsets.UTF_8)), 0, text.length());
@@ -30,6 +33,8 @@ class TimedLogTest {
         }
 
         assertEquals(text, timed.toString().replaceAll("(?m)^\\S{24} (?=line)", ""));
-        assertTrue(timed.toString().lines().allMatch(line -> Instant.parse(line.substring(0, 24)).toEpochMilli() >= beforeMs));
+        assertTrue(timed.toString()
+                .lines()
+                .allMatch(line -> Instant.parse(line.substring(0, 24)).toEpochMilli() >= beforeMs));
     }
 }

@@ -1,13 +1,12 @@
 package dev.stardust.vm.agent;
-import java.util.Map;
-import dev.stardust.vm.spec.ResourceLimit;
-import dev.stardust.vm.spec.GuestSetup;
-import dev.stardust.vm.spec.SharedMount;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.ResourceLimit;
+import dev.stardust.vm.spec.SharedMount;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -17,6 +16,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -40,11 +40,28 @@ final class AgentCallFormatTest {
                     "1600" + "06000000" + "020000000099" + "1300" + "08000000" + "0f00000000000000", fake.lastCall());
             agent.mountPersistentMemory().toCompletableFuture().get();
             assertEquals("1300" + "08000000" + "1000000000000000", fake.lastCall());
- await(agent.mountShared(new SharedMount("v", "v-nfs", "/m", "s", true, false), "1", "c"));
- assertEquals("1e00" + "01000000" + "31" + "1800" + "01000000" + "63" + "0a00" + "02000000" + "2f6d" + "1000" + "08000000" + "0100000000000000"
-   + "0b00" + "08000000" + "0000000000000000" + "1500" + "08000000" + "00601de137000000" + "0600" + "01000000" + "73" + "1300" + "08000000" + "2000000000000000", fake.lastCall());
- await(agent.setUp(new GuestSetup(null, null, null, null, null, null, null, Map.of("cpu", new ResourceLimit(1, 2)), Map.of("a.b", "c")), "/"));
- assertTrue(fake.lastCall().contains("1f00" + "05000000" + "3020312032" + "2000" + "05000000" + "612f623d63"), fake.lastCall());
+            await(agent.mountShared(new SharedMount("v", "v-nfs", "/m", "s", true, false), "1", "c"));
+            assertEquals(
+                    "1e00" + "01000000" + "31" + "1800" + "01000000" + "63" + "0a00" + "02000000" + "2f6d" + "1000"
+                            + "08000000" + "0100000000000000" + "0b00" + "08000000" + "0000000000000000" + "1500"
+                            + "08000000" + "00601de137000000" + "0600" + "01000000" + "73" + "1300" + "08000000"
+                            + "2000000000000000",
+                    fake.lastCall());
+            await(agent.setUp(
+                    new GuestSetup(
+                            null,
+                            null,
+                            null,
+                            null,
+                            null,
+                            null,
+                            null,
+                            Map.of("cpu", new ResourceLimit(1, 2)),
+                            Map.of("a.b", "c")),
+                    "/"));
+            assertTrue(
+                    fake.lastCall().contains("1f00" + "05000000" + "3020312032" + "2000" + "05000000" + "612f623d63"),
+                    fake.lastCall());
         }
     }
 

@@ -1,41 +1,57 @@
 package dev.stardust.vm.catalog;
-import dev.stardust.vm.spec.VmSpec;
-import dev.stardust.vm.spec.DeploymentSpec;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Test;
-import java.util.List;
+
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VmSpec;
 import java.util.Map;
+import org.junit.jupiter.api.Test;
+
 /** Holds the stored form of the values that feature level 22 has added. */
 final class ServiceFormatTest {
     @Test
     void settingsHaveTheirGoldenText() {
-        VmSpec vm = DeploymentSpec.parse("a.yaml", """
+        VmSpec vm = DeploymentSpec.parse(
+                        "a.yaml",
+                        """
                 name: a
                 vms: [{name: a, image: a, schedule: '@daily', recreate: true, log: {journal: true}, ulimits: {core: '1:2'}, sysctls: {vm.a: b},
                   envFrom: {secret: s, names: [A]}, volumes: [{name: v, path: /v, shared: true, subpath: p}]}]
-                """).vms().get(1);
-        assertGolden("""
+                """)
+                .vms()
+                .get(1);
+        assertGolden(
+                """
                 {"rng":false,"vsock":false,"balloon":false,"terminal":false,"volumes":[],"shares":[{"volume":"v",\
                 "server":"v-nfs","path":"/v","subpath":"p","readOnly":false,"populate":false}],"log":{"sizeMib":4,\
-                "journal":true}}""", vm.extras());
-        assertGolden("""
+                "journal":true}}""",
+                vm.extras());
+        assertGolden(
+                """
                 {"restart":"NEVER","tries":0,"from":"IMAGE","stays":false,"priority":0,"require":{},"prefer":{},\
                 "apart":false,"startup":{"entry":"a","role":"JOB","dependsOn":{"v-nfs.":"HEALTHY"}},"recreate":true,\
-                "schedule":{"cron":"0 0 * * *","timeZone":"UTC"}}""", vm.rules());
-        assertGolden("""
+                "schedule":{"cron":"0 0 * * *","timeZone":"UTC"}}""",
+                vm.rules());
+        assertGolden(
+                """
                 {"command":[],"variables":{"A":"{envFrom}"},"secrets":{},"terminal":false,"input":false,\
                 "setup":{"ulimits":{"core":{"soft":1,"hard":2}},"sysctls":{"vm.a":"b"}},"stored":[{"secret":"s",\
-                "variables":true}]}""", vm.workload());
+                "variables":true}]}""",
+                vm.workload());
     }
 
     @Test
     void schedulesAndImagesHaveTheirGoldenText() {
-        assertGolden("""
-                {"suspended":false,"checkedS":{"a":5}}""", new ScheduleEntry(false, Map.of("a", 5L)));
-        assertGolden("""
+        assertGolden(
+                """
+                {"suspended":false,"checkedS":{"a":5}}""",
+                new ScheduleEntry(false, Map.of("a", 5L)));
+        assertGolden(
+                """
                 {"byName":{"a":{"manifest":"1111111111111111111111111111111111111111111111111111111111111111",\
-                "sizeBytes":4096,"sha256":"2222222222222222222222222222222222222222222222222222222222222222"}}}""", new RevisionImages(Map.of("a", new ImageEntry("1".repeat(64), 4096, "2".repeat(64), null, null, null, null))));
+                "sizeBytes":4096,"sha256":"2222222222222222222222222222222222222222222222222222222222222222"}}}""",
+                new RevisionImages(
+                        Map.of("a", new ImageEntry("1".repeat(64), 4096, "2".repeat(64), null, null, null, null))));
     }
 
     private static void assertGolden(String text, Object value) {

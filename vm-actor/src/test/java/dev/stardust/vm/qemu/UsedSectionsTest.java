@@ -1,17 +1,18 @@
 package dev.stardust.vm.qemu;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Test;
-import java.util.Objects;
-import java.util.TreeSet;
+
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
 
 class UsedSectionsTest {
     private static final long SECTION = UsedSections.SECTION_BYTES;
 
     private final TreeSet<Long> data = new TreeSet<>();
-    private final UsedSections used =
-            new UsedSections(offset -> Objects.requireNonNullElse(data.ceiling(offset), -1L));
+    private final UsedSections used = new UsedSections(offset -> Objects.requireNonNullElse(data.ceiling(offset), -1L));
 
     private List<String> runs() {
         List<String> runs = new ArrayList<>();

@@ -266,13 +266,13 @@ class DeploymentSpecTest {
                         "d.yaml:10:5: vms[1].zzz: unknown field; valid fields are name, count, image, base, memory,"
                                 + " cpus, cpu,"
                                 + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks,"
-+ " networks, ports, aliases, egress, rng, vsock, balloon, cd, console, volumes,"
-+ " persistentMemory, secureBoot, dedup, durability, log, imageVolumes, sockets,"
-+ " maxCpus, maxMemory, restart, restartFrom, rebalance, priority, idleTimeout,"
-+ " placement, gc, freshDisk, pruneReplicas, minCopies, recreate, schedule, timeZone,"
-+ " isolation, labels, spread, hypervisor, runtime, command, env, envFrom, workdir,"
-+ " user, secrets, tty, stdin, health, hostname, hosts, dns, tmpfs, readOnly,"
-+ " stopSignal, stopTimeoutS, sysctls, ulimits, files, job, dependsOn, snapshots",
+                                + " networks, ports, aliases, egress, rng, vsock, balloon, cd, console, volumes,"
+                                + " persistentMemory, secureBoot, dedup, durability, log, imageVolumes, sockets,"
+                                + " maxCpus, maxMemory, restart, restartFrom, rebalance, priority, idleTimeout,"
+                                + " placement, gc, freshDisk, pruneReplicas, minCopies, recreate, schedule, timeZone,"
+                                + " isolation, labels, spread, hypervisor, runtime, command, env, envFrom, workdir,"
+                                + " user, secrets, tty, stdin, health, hostname, hosts, dns, tmpfs, readOnly,"
+                                + " stopSignal, stopTimeoutS, sysctls, ulimits, files, job, dependsOn, snapshots",
                         "d.yaml:11:1: replicas: unknown field; valid fields are name, vms, spread, update, network, prefix, recreate"),
                 errors("d.yaml", text));
     }

@@ -1,16 +1,18 @@
 package dev.stardust.vm.actor.hook;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.util.List;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
+
 import dev.stardust.hypervisor.platform.SerialLog;
-import java.nio.file.Files;
-import java.nio.charset.StandardCharsets;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.Test;
 import java.io.BufferedReader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import org.agrona.concurrent.UnsafeBuffer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 class JournalForwarderTest {
     private static final int LIMIT = 2_000;
@@ -31,7 +33,8 @@ class JournalForwarderTest {
         Path path = directory.resolve("serial.log");
         Process journal = new ProcessBuilder("perl", "-e", JOURNAL, socket.toString()).start();
         SerialLog.setLimit(path, LIMIT);
-        try (BufferedReader entries = journal.inputReader(StandardCharsets.UTF_8); SerialLog log = new SerialLog(path)) {
+        try (BufferedReader entries = journal.inputReader(StandardCharsets.UTF_8);
+                SerialLog log = new SerialLog(path)) {
             assertEquals("ready", entries.readLine());
             JournalForwarder forwarder = new JournalForwarder(socket, path, LIMIT, "shop-web", "shop", null);
             for (int i = 0; i < 600; i++) {
@@ -40,7 +43,10 @@ class JournalForwarderTest {
                     log.flush();
                     forwarder.sendNew();
                 }
-                assertEquals("SYSLOG_IDENTIFIER=shop-web|STARDUST_VM=shop-web|STARDUST_DEPLOYMENT=shop|PRIORITY=6|MESSAGE=line " + i + "|", entries.readLine());
+                assertEquals(
+                        "SYSLOG_IDENTIFIER=shop-web|STARDUST_VM=shop-web|STARDUST_DEPLOYMENT=shop|PRIORITY=6|MESSAGE=line "
+                                + i + "|",
+                        entries.readLine());
                 if (i == 300) {
                     forwarder.close();
                     forwarder = new JournalForwarder(socket, path, LIMIT, "shop-web", "shop", null);
