@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deployment",
         mixinStandardHelpOptions = true,
-        description = "List, scale, stop, roll back and remove deployments, and run one-off commands.",
+        description = "List, scale, stop, roll back and remove deployments.",
         footer = "stardust deployment ls",
         subcommands = {
             DeploymentCommand.Ls.class,
