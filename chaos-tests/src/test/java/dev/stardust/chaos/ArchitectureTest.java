@@ -452,7 +452,8 @@ class ArchitectureTest {
                 "BundleReader.java", "validation: the bundle of a container needs a trusted signature",
                 "KernelChange.java", "validation: a container has no kernel to change",
                 "RestartReasons.java", "display: why a change needs a restart",
-                "VmViews.java", "display: the kernel that 'inspect' shows");
+                "StorageNotes.java", "display: containers on one host share their file locks",
+"VmViews.java", "display: the kernel that 'inspect' shows");
         // The parts of the drivers outside vm.container: the tables that select a driver, and the worker's factory.
         Set<String> drivers = Set.of(
                 "Hypervisor.java",

@@ -1,4 +1,5 @@
 package dev.stardust.ops.deployment;
+import dev.stardust.scheduler.actor.DeploymentPlan;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -191,12 +192,13 @@ public record VmStarter(
         return leader.get().deploy(deployment, wanted.vms(), options).exceptionallyCompose(failure -> {
             boolean replaces = Causes.of(failure) instanceof ClusterException e
                     && e.code() == ErrorCode.CONFLICT
-                    && e.getMessage().contains(Replacement.BUSY)
+                    
                     && options.replacesStuck()
                     && Replacement.isDue(catalog.get().now(), deployment, options.revision());
-            return !replaces
-                    ? CompletableFuture.failedStage(failure)
-                    : catalog.get()
+            if (!replaces) { return CompletableFuture.failedStage(failure); }
+ // Fails if the conflict is in the file itself, which must not halt the deploy.
+ DeploymentPlan.of(catalog.get().now(), deployment, wanted.vms(), options);
+ return catalog.get()
                             .change(
                                     "halting the deploy of " + deployment,
                                     picture -> Replacement.halting(picture, deployment, options.revision()))

@@ -49,7 +49,10 @@ public record VmSettings(
         Map<String, String> dependsOn,
         Boolean job,
         Boolean freshDisk,
-        Integer minCopies) {
+        Integer minCopies, Boolean recreate, String schedule, String timeZone, Map<String, String> ulimits, Map<String, String> sysctls, Log log) {
+ /** The size of a VM's log, and whether it also goes to the host's journal. */
+ public record Log(int sizeMib, boolean journal) {}
+
     /** Creates the settings of a VM whose flushes need two hosts. */
     public VmSettings(
             Map<String, String> env,
@@ -117,9 +120,7 @@ public record VmSettings(
                 gc,
                 snapshots,
                 dependsOn,
-                job,
-                freshDisk,
-                null);
+                job, freshDisk, null, null, null, null, null, null, null);
     }
 
     /** A command that tests the guest's workload. */

@@ -1,4 +1,5 @@
 package dev.stardust.ops.vm;
+import java.util.stream.Collectors;
 
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.ops.resource.VmSettings;
@@ -78,7 +79,12 @@ final class VmSettingsView {
                 unless(Map.of(), dependsOn),
                 unless(false, rules.has(Startup.Role.JOB)),
                 rules.freshDisk(),
-                rules.minCopies());
+                rules.minCopies(), rules.recreate(), rules.schedule() == null ? null : rules.schedule().cron(), rules.schedule() == null ? null : rules.schedule().timeZone(),
+ ulimits(guest), guest.sysctls(), spec.extras().log() == null ? null : new VmSettings.Log(spec.extras().log().sizeMib(), spec.extras().log().journal()));
+}
+
+private static Map<String, String> ulimits(GuestSetup guest) {
+ return guest.ulimits() == null ? null : guest.ulimits().entrySet().stream().collect(Collectors.toMap(Map.Entry::getKey, limit -> limit.getValue().soft() + ":" + limit.getValue().hard()));
     }
 
     /** Returns null for a default, which the API omits. */

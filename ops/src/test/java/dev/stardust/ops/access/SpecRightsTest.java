@@ -50,7 +50,8 @@ class SpecRightsTest {
             extras.volumes.path extras.volumes.readOnly extras.volumes.sizeMib extras.volumes.was extras.volumes.replicated extras.volumes.dedup
             extras.volumes.populate extras.folders.path extras.folders.readOnly extras.dedup extras.durability extras.imageVolumes
             workload.command workload.variables workload.folder workload.user workload.terminal workload.input workload.args workload.entrypoint
-            workload.stored.version workload.stored.name
+            workload.stored.version workload.stored.name workload.stored.variables extras.log.
+            extras.shares.path extras.shares.subpath extras.shares.readOnly extras.shares.populate
             """;
 
     /** Records that describe only the inside of a guest. */
@@ -67,6 +68,7 @@ class SpecRightsTest {
             boot.kernel boot.initrd boot.modules.path workload.secrets extras.folders.folder hypervisor extras.devices
             networks.bridge networks.mac networks.ports. networks.cluster.ports.
             extras.volumes.name workload.stored.secret networks.cluster.networks
+            extras.shares.volume extras.shares.server extras.fileServer
             """;
 
     private static final Grants ALL =

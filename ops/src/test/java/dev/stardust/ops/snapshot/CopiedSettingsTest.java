@@ -1,4 +1,7 @@
 package dev.stardust.ops.snapshot;
+import dev.stardust.vm.spec.JobSchedule;
+import dev.stardust.vm.spec.ResourceLimit;
+import dev.stardust.vm.spec.LogSettings;
 
 import static java.util.Map.entry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -103,8 +106,7 @@ class CopiedSettingsTest {
                             .detached(List.of("net-0"))
                             .build())
                     .dedup(true)
-                    .durability("replicated")
-                    .build())
+                    .durability("replicated").log(new LogSettings(8, true)).build())
             .strict(true)
             .spread("group")
             .hypervisor(Hypervisor.QEMU)
@@ -120,7 +122,7 @@ class CopiedSettingsTest {
                     .health(new HealthCheck(List.of("true"), 5, 2, 3, 60, true))
                     .stored(List.of(new SecretUse("db", "0123456789ab", "password", null)))
                     .setup(new GuestSetup(
-                            "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20))
+                            "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20, Map.of("core", new ResourceLimit(1, 2)), Map.of("vm.a", "b")))
                     .build())
             .id("1".repeat(32))
             .build();
@@ -146,7 +148,7 @@ class CopiedSettingsTest {
                     .startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
                     .freshDisk(true)
                     .pruneReplicas(true)
-                    .minCopies(1)
+                    .minCopies(1).recreate(true).schedule(new JobSchedule("0 0 * * *", "UTC"))
                     .build())
             .build();
 
@@ -181,7 +183,10 @@ class CopiedSettingsTest {
             entry("spec.networks.cluster", "it excludes a bridge; CopyNetworksTest covers it"),
             entry("spec.extras.imageVolumes", "replaced by volumes when the image is resolved"),
             entry("spec.workload.stored.file", "it excludes a name and a bundle; ComposeTest covers it"),
-            entry("spec.workload.args", "merged into the command when the image is resolved"),
+            entry("spec.extras.shares", "it excludes a bundle; RenamedDeploymentTest covers it"),
+entry("spec.extras.fileServer", "a role in a deployment"),
+entry("spec.workload.stored.variables", "it excludes a name and a bundle; ComposeTest covers it"),
+entry("spec.workload.args", "merged into the command when the image is resolved"),
             entry("spec.workload.entrypoint", "merged into the command when the image is resolved"));
 
     private static final Map<String, String> OWN_IN_A_COPY = Map.ofEntries(
@@ -196,6 +201,8 @@ class CopiedSettingsTest {
             entry("spec.extras.volumes.name", "a copy gets its own volume"),
             entry("spec.extras.folders", "host directories must be granted again"),
             entry("rules.freshDisk", "only a deploy uses it"),
+entry("rules.recreate", "only a deploy uses it"),
+entry("rules.schedule", "only the job of a deployment has one"),
             entry("rules.pruneReplicas", "only a deploy uses it"));
 
     private static final Map<String, String> NOT_IN_A_BUNDLE = Map.ofEntries(

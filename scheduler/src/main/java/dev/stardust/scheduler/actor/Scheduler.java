@@ -323,8 +323,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT,
                                         "VM " + vm
-                                                + " is busy: it, or another VM of its deployment, " + Replacement.BUSY
-                                                + ". Wait for that to finish,"
+                                                + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish,"
                                                 + " and try again. A changed file replaces a deploy that is stuck");
                             });
                     return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();

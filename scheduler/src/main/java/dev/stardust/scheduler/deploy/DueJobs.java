@@ -19,14 +19,14 @@ import java.util.TreeMap;
  * Decides which scheduled jobs of a deployment are due. A run is claimed in the cluster state before it starts, so no other leader
  * repeats it. Has no side effects.
  */
-public final class DueJobs {
+final class DueJobs {
     /** A run that was missed during a deploy or an outage is made up once, unless it is older than this. */
     static final Duration CATCH_UP = Duration.ofHours(1);
 
     private DueJobs() {}
 
     /** Returns the transaction that claims the due runs, and their VMs. A new job is first due at its next scheduled time. */
-    public static Change<List<String>> claim(Picture picture, String deployment, Instant now) {
+    static Change<List<String>> claim(Picture picture, String deployment, Instant now) {
         ScheduleEntry before = picture.find(Kind.SCHEDULES, deployment).orElse(new ScheduleEntry(false, Map.of()));
         if (before.suspended()
                 || picture.find(Kind.ROLLOUTS, deployment)

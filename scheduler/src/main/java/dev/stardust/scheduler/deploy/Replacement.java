@@ -16,9 +16,6 @@ public final class Replacement {
     /** The failure of a rollout that was replaced. */
     public static final String REASON = "a newer deploy has replaced it";
 
-    /** Part of the refusal of a request whose VMs a deploy has locked. */
-    public static final String BUSY = "is being deployed";
-
     private Replacement() {}
 
     /** Whether a deploy of this file may take the place of the deployment's rollout, or has already halted it. */
@@ -29,7 +26,7 @@ public final class Replacement {
 
     private static boolean wasReplaced(Picture picture, String deployment) {
         return picture.find(Kind.ROLLOUTS, deployment)
-                .filter(rollout -> REASON.equals(rollout.failure()))
+                .filter(RolloutEntry::wasAbandoned)
                 .isPresent();
     }
 

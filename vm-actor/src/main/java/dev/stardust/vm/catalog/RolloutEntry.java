@@ -147,10 +147,15 @@ public record RolloutEntry(
                 ordered);
     }
 
-    /** Returns this rollout halted, with an id that no leader executes. */
+    private static final String ABANDONED = "-abandoned";
+
+/** Whether this is a result of {@link #abandoned}. */
+public boolean wasAbandoned() { return id.endsWith(ABANDONED); }
+
+/** Returns this rollout halted, with an id that no leader executes. */
     public RolloutEntry abandoned(String why) {
         return new RolloutEntry(
-                id + "-abandoned",
+                id + ABANDONED,
                 State.HALTED,
                 update,
                 changes,

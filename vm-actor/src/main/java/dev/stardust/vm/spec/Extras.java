@@ -67,35 +67,11 @@ public record Extras(
         shape = shape == null ? Shape.DEFAULT : shape;
     }
 
-    /** Creates a value without shared volumes. */
-    public Extras(
-            Map<String, JsonNode> devices,
-            List<VolumeMount> volumes,
-            List<FolderMount> folders,
-            PersistentMemory persistentMemory,
-            Shape shape,
-            Hardware hardware,
-            Boolean dedup,
-            String durability,
-            String imageVolumes) {
-        this(
-                devices,
-                volumes,
-                folders,
-                persistentMemory,
-                shape,
-                hardware,
-                dedup,
-                durability,
-                imageVolumes,
-                null,
-                false,
-                null);
-    }
+    
 
     /** Creates a value without persistent memory. */
     public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
-        this(devices, volumes, folders, null, null, null, null, null, null);
+        this(devices, volumes, folders, null, null, null, null, null, null, null, false, null);
     }
 
     /** Creates a value without host directories. */
@@ -367,7 +343,7 @@ public record Extras(
             return this;
         }
 
-        Builder log(LogSettings value) {
+        public Builder log(LogSettings value) {
             log = value;
             return this;
         }

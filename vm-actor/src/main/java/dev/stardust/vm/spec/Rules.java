@@ -322,12 +322,12 @@ public record Rules(
             return this;
         }
 
-        Builder recreate(Boolean value) {
+        public Builder recreate(Boolean value) {
             recreate = value;
             return this;
         }
 
-        Builder schedule(JobSchedule value) {
+        public Builder schedule(JobSchedule value) {
             schedule = value;
             return this;
         }

@@ -94,16 +94,9 @@ final class VmFields {
                         + " value of at most 255 characters");
         String spread = in.flag("spread", false) || rules.apart() ? file.deployment + "/" + name : file.spread;
         Hypervisor hypervisor = RuntimeFields.read(in);
-        if (!extras.shares().isEmpty() && hypervisor == Hypervisor.CONTAINER) {
-            in.error("volumes", "a container cannot mount a shared volume: run it as a VM");
-        }
         Workload workload = WorkloadFields.read(in);
-        if (hypervisor == Hypervisor.CONTAINER
-                && workload.guest().sysctls() != null
-                && !workload.guest().sysctls().keySet().stream().allMatch(GuestSetup::isOfContainer)) {
-            in.error("sysctls", "a container can set only net.*: set the others on its hosts, or run it as a VM");
-        }
-        requireNoneHidden(in, extras, workload);
+ RuntimeFields.requireSupported(in, hypervisor, extras, workload);
+requireNoneHidden(in, extras, workload);
         rules = rules.toBuilder().startup(Startup.read(in, name, rules)).build();
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {

@@ -1,4 +1,5 @@
 package dev.stardust.ops.cli.deploy;
+import dev.stardust.ops.compose.StorageNotes;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
@@ -149,7 +150,7 @@ public final class DeployCommand implements Callable<Integer> {
         Plan plan = ApiClient.read(upload(client, source, Deployments.PLAN, query), Plan.class);
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
-        StorageNotes notes = new StorageNotes(source, overrides.name());
+        StorageNotes notes = source.storageNotes(overrides.name());
         BoundVolumes bound = new BoundVolumes(client, source.compose(), err);
         notes.warnings().forEach(warning -> err.println(Printable.of(warning)));
         bound.requireUnambiguous(plan, files.choosesBinds());

@@ -1,4 +1,5 @@
 package dev.stardust.ops.cli.deploy;
+import dev.stardust.ops.compose.StorageNotes;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
@@ -75,6 +76,8 @@ final class DeployFiles {
      * @param compose null for a deployment file
      */
     record Source(Path file, String original, Translation compose) {
+ StorageNotes storageNotes(String deployment) { return new StorageNotes(name().toString(), text(), compose == null ? deployment : null); }
+
         String text() {
             return compose == null ? original : compose.text();
         }

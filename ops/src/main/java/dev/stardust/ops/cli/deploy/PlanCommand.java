@@ -1,4 +1,5 @@
 package dev.stardust.ops.cli.deploy;
+import dev.stardust.ops.compose.StorageNotes;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
@@ -48,7 +49,7 @@ public final class PlanCommand extends ResultCommand<Plan> {
                 DeployCommand.upload(
                         client, source, bound.areIncomplete() ? Deployments.PLAN : Deployments.KEEP_PLAN, query),
                 Plan.class);
-        notes = new StorageNotes(source, overrides.name());
+        notes = source.storageNotes(overrides.name());
         notes.warnings().forEach(warning -> err.println(Printable.of(warning)));
         bound.requireUnambiguous(plan, files.choosesBinds());
         return plan;

@@ -1,4 +1,4 @@
-package dev.stardust.ops.cli.deploy;
+package dev.stardust.ops.compose;
 
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
@@ -11,24 +11,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Describes what does not work between the VMs of a file that use the same files. */
-final class StorageNotes {
+/** Describes what does not work between the VMs of a file that use the same files. Internal: not part of the supported API. */
+public final class StorageNotes {
     private final List<VmSpec> vms;
 
-    StorageNotes(DeployFiles.Source source, String name) {
-        vms = parse(source, name);
-    }
+/** @param name the deployment's name, or null for that in the file */
+public StorageNotes(String file, String text, String name) { vms = parse(file, text, name); }
 
     /** The node reports the errors of an invalid file. */
-    private static List<VmSpec> parse(DeployFiles.Source source, String name) {
-        String text = source.text();
+    private static List<VmSpec> parse(String file, String text, String name) {
         try {
             return text.contains("folder") || text.contains("shared")
                     ? DeploymentSpec.parse(
-                                    source.name().toString(),
+                                    file,
                                     text,
                                     Map.of(),
-                                    new DeployOverrides(source.compose() == null ? name : null, null))
+                                    new DeployOverrides(name, null))
                             .vms()
                     : List.of();
         } catch (SpecException e) {
@@ -37,7 +35,7 @@ final class StorageNotes {
     }
 
     /** Returns a line for each shared volume. */
-    List<String> limits() {
+    public List<String> limits() {
         return vms.stream()
                 .flatMap(vm -> vm.extras().shares().stream())
                 .map(share -> "volume " + share.volume() + " is shared through the VM " + share.server()
@@ -47,7 +45,7 @@ final class StorageNotes {
     }
 
     /** Returns a line for each host directory that several VMs write to. Containers on one host share their locks. */
-    List<String> warnings() {
+    public List<String> warnings() {
         Map<Path, List<VmSpec>> writers = new TreeMap<>();
         vms.forEach(vm -> vm.extras().folders().stream()
                 .filter(folder -> !folder.readOnly())
