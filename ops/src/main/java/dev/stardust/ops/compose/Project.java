@@ -147,7 +147,7 @@ final class Project {
                             target,
                             mount.copy()
                                     .put(StorageUses.OWNER, StorageUses.ownerOf(parts[0], mount))
-                                    .put("read_only", parts.length > 1 && parts[1].equals("ro") ? true : null)));
+                                    .put("read_only", (parts.length > 1 && parts[1].equals("ro")) ? true : null)));
             service.put("volumes", mounts);
         }
     }

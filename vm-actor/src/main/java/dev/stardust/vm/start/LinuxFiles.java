@@ -1,4 +1,5 @@
 package dev.stardust.vm.start;
+import java.util.Locale;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -64,7 +65,7 @@ final class LinuxFiles {
         return file(
                 initrdName(linux)
                         + (persistentMemory && linux.initrd() == null ? "-persistent" : "")
-                        + (nfs == NfsRole.NONE || linux.initrd() != null ? "" : "-nfs-" + nfs.ordinal()),
+                        + (nfs == NfsRole.NONE || linux.initrd() != null ? "" : "-nfs-" + nfs.name().toLowerCase(Locale.ROOT)),
                 verified,
                 target -> {
                     if (linux.initrd() != null) {

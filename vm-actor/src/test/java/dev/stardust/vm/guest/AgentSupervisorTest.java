@@ -297,15 +297,15 @@ class AgentSupervisorTest {
     @Test
     void failuresCountOnlyAfterTheStartPeriodOrASuccess() {
         HealthCheck check = new HealthCheck(List.of("check"), 7, 1, 1, 12, null);
-        assertEquals(12_000, msUntil("unhealthy", check, ms -> false), 3_000);
+        assertEquals(12_000, (double) msUntil("unhealthy", check, ms -> false), 3_000);
         assertEquals(7_500, msUntil("unhealthy", check, ms -> ms < 1_000));
     }
 
     @Test
     void earlyChecksFindAHealthyGuestSoonButDoNotHastenAVerdict() {
         HealthCheck check = new HealthCheck(List.of("check"), 300, 5, 3);
-        assertEquals(9_000, msUntil("healthy", check, ms -> ms >= 8_000), 1_000);
-        assertEquals(402_500, msUntil("healthy", check, ms -> ms >= 400_000), 2_500);
+        assertEquals(9_000, (double) msUntil("healthy", check, ms -> ms >= 8_000), 1_000);
+        assertEquals(402_500, (double) msUntil("healthy", check, ms -> ms >= 400_000), 2_500);
         assertEquals(900_000, msUntil("unhealthy", check, ms -> false));
     }
 
