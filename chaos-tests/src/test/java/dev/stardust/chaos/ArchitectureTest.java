@@ -445,15 +445,24 @@ class ArchitectureTest {
     @Test
     void onlyValidationAndDisplayAskWhetherAVmIsAContainer() {
         Map<String, String> allowed = Map.of(
-                "RuntimeFields.java", "validation: parses 'runtime', and rejects the fields of VMs",
-                "ContainerRules.java", "validation: the images, devices and volumes that a container may have",
-                "HostEntry.java", "validation: whether a host can run containers; display: its warning about limits",
-                "PackedVm.java", "validation: only the bundle of a container may lack a kernel",
-                "BundleReader.java", "validation: the bundle of a container needs a trusted signature",
-                "KernelChange.java", "validation: a container has no kernel to change",
-                "RestartReasons.java", "display: why a change needs a restart",
-                "StorageNotes.java", "display: containers on one host share their file locks",
-"VmViews.java", "display: the kernel that 'inspect' shows");
+                "RuntimeFields.java",
+                "validation: parses 'runtime', and rejects the fields of VMs",
+                "ContainerRules.java",
+                "validation: the images, devices and volumes that a container may have",
+                "HostEntry.java",
+                "validation: whether a host can run containers; display: its warning about limits",
+                "PackedVm.java",
+                "validation: only the bundle of a container may lack a kernel",
+                "BundleReader.java",
+                "validation: the bundle of a container needs a trusted signature",
+                "KernelChange.java",
+                "validation: a container has no kernel to change",
+                "RestartReasons.java",
+                "display: why a change needs a restart",
+                "StorageNotes.java",
+                "display: containers on one host share their file locks",
+                "VmViews.java",
+                "display: the kernel that 'inspect' shows");
         // The parts of the drivers outside vm.container: the tables that select a driver, and the worker's factory.
         Set<String> drivers = Set.of(
                 "Hypervisor.java",

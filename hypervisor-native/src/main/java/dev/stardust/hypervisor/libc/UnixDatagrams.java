@@ -31,11 +31,14 @@ public final class UnixDatagrams implements AutoCloseable {
         buffer.put(0, datagram);
         long endNs = System.nanoTime() + FULL_WAIT_NS;
         long sent;
-        try { while ((sent = UnixSocket.send(fd, Libc.address(buffer), datagram.length)) == -Errno.EAGAIN
-                && System.nanoTime() - endNs < 0) {
-            LockSupport.parkNanos(PAUSE_NS);
+        try {
+            while ((sent = UnixSocket.send(fd, Libc.address(buffer), datagram.length)) == -Errno.EAGAIN
+                    && System.nanoTime() - endNs < 0) {
+                LockSupport.parkNanos(PAUSE_NS);
+            }
+        } finally {
+            Reference.reachabilityFence(buffer);
         }
-        } finally { Reference.reachabilityFence(buffer); }
         if (sent < 0) {
             throw new IOException("cannot send to " + path + ": errno " + -sent);
         }

@@ -15,18 +15,16 @@ import java.util.TreeMap;
 public final class StorageNotes {
     private final List<VmSpec> vms;
 
-/** @param name the deployment's name, or null for that in the file */
-public StorageNotes(String file, String text, String name) { vms = parse(file, text, name); }
+    /** @param name the deployment's name, or null for that in the file */
+    public StorageNotes(String file, String text, String name) {
+        vms = parse(file, text, name);
+    }
 
     /** The node reports the errors of an invalid file. */
     private static List<VmSpec> parse(String file, String text, String name) {
         try {
             return text.contains("folder") || text.contains("shared")
-                    ? DeploymentSpec.parse(
-                                    file,
-                                    text,
-                                    Map.of(),
-                                    new DeployOverrides(name, null))
+                    ? DeploymentSpec.parse(file, text, Map.of(), new DeployOverrides(name, null))
                             .vms()
                     : List.of();
         } catch (SpecException e) {

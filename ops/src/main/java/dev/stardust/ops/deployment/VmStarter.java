@@ -1,5 +1,4 @@
 package dev.stardust.ops.deployment;
-import dev.stardust.scheduler.actor.DeploymentPlan;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -17,6 +16,7 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.scheduler.deploy.Replacement;
@@ -192,19 +192,20 @@ public record VmStarter(
         return leader.get().deploy(deployment, wanted.vms(), options).exceptionallyCompose(failure -> {
             boolean replaces = Causes.of(failure) instanceof ClusterException e
                     && e.code() == ErrorCode.CONFLICT
-                    
                     && options.replacesStuck()
                     && Replacement.isDue(catalog.get().now(), deployment, options.revision());
-            if (!replaces) { return CompletableFuture.failedStage(failure); }
- // Fails if the conflict is in the file itself, which must not halt the deploy.
- DeploymentPlan.of(catalog.get().now(), deployment, wanted.vms(), options);
- return catalog.get()
-                            .change(
-                                    "halting the deploy of " + deployment,
-                                    picture -> Replacement.halting(picture, deployment, options.revision()))
-                            .thenCompose(halted -> retry.later(
-                                    () -> decide(deployment, wanted, options, retry),
-                                    () -> CompletableFuture.failedStage(failure)));
+            if (!replaces) {
+                return CompletableFuture.failedStage(failure);
+            }
+            // Fails if the conflict is in the file itself, which must not halt the deploy.
+            DeploymentPlan.of(catalog.get().now(), deployment, wanted.vms(), options);
+            return catalog.get()
+                    .change(
+                            "halting the deploy of " + deployment,
+                            picture -> Replacement.halting(picture, deployment, options.revision()))
+                    .thenCompose(halted -> retry.later(
+                            () -> decide(deployment, wanted, options, retry),
+                            () -> CompletableFuture.failedStage(failure)));
         });
     }
 

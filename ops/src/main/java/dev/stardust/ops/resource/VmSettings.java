@@ -49,9 +49,15 @@ public record VmSettings(
         Map<String, String> dependsOn,
         Boolean job,
         Boolean freshDisk,
-        Integer minCopies, Boolean recreate, String schedule, String timeZone, Map<String, String> ulimits, Map<String, String> sysctls, Log log) {
- /** The size of a VM's log, and whether it also goes to the host's journal. */
- public record Log(int sizeMib, boolean journal) {}
+        Integer minCopies,
+        Boolean recreate,
+        String schedule,
+        String timeZone,
+        Map<String, String> ulimits,
+        Map<String, String> sysctls,
+        Log log) {
+    /** The size of a VM's log, and whether it also goes to the host's journal. */
+    public record Log(int sizeMib, boolean journal) {}
 
     /** Creates the settings of a VM whose flushes need two hosts. */
     public VmSettings(
@@ -120,7 +126,15 @@ public record VmSettings(
                 gc,
                 snapshots,
                 dependsOn,
-                job, freshDisk, null, null, null, null, null, null, null);
+                job,
+                freshDisk,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null);
     }
 
     /** A command that tests the guest's workload. */

@@ -1,5 +1,4 @@
 package dev.stardust.ops.vm;
-import java.util.stream.Collectors;
 
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.ops.resource.VmSettings;
@@ -21,6 +20,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Converts a VM's entry to the settings that {@code inspect} shows. */
@@ -79,12 +79,27 @@ final class VmSettingsView {
                 unless(Map.of(), dependsOn),
                 unless(false, rules.has(Startup.Role.JOB)),
                 rules.freshDisk(),
-                rules.minCopies(), rules.recreate(), rules.schedule() == null ? null : rules.schedule().cron(), rules.schedule() == null ? null : rules.schedule().timeZone(),
- ulimits(guest), guest.sysctls(), spec.extras().log() == null ? null : new VmSettings.Log(spec.extras().log().sizeMib(), spec.extras().log().journal()));
-}
+                rules.minCopies(),
+                rules.recreate(),
+                rules.schedule() == null ? null : rules.schedule().cron(),
+                rules.schedule() == null ? null : rules.schedule().timeZone(),
+                ulimits(guest),
+                guest.sysctls(),
+                spec.extras().log() == null
+                        ? null
+                        : new VmSettings.Log(
+                                spec.extras().log().sizeMib(),
+                                spec.extras().log().journal()));
+    }
 
-private static Map<String, String> ulimits(GuestSetup guest) {
- return guest.ulimits() == null ? null : guest.ulimits().entrySet().stream().collect(Collectors.toMap(Map.Entry::getKey, limit -> limit.getValue().soft() + ":" + limit.getValue().hard()));
+    private static Map<String, String> ulimits(GuestSetup guest) {
+        return guest.ulimits() == null
+                ? null
+                : guest.ulimits().entrySet().stream()
+                        .collect(Collectors.toMap(
+                                Map.Entry::getKey,
+                                limit -> limit.getValue().soft() + ":"
+                                        + limit.getValue().hard()));
     }
 
     /** Returns null for a default, which the API omits. */

@@ -1,7 +1,4 @@
 package dev.stardust.ops.snapshot;
-import dev.stardust.vm.spec.JobSchedule;
-import dev.stardust.vm.spec.ResourceLimit;
-import dev.stardust.vm.spec.LogSettings;
 
 import static java.util.Map.entry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -44,8 +41,11 @@ import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.JobSchedule;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.LogSettings;
 import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.ResourceLimit;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Shape;
@@ -106,7 +106,9 @@ class CopiedSettingsTest {
                             .detached(List.of("net-0"))
                             .build())
                     .dedup(true)
-                    .durability("replicated").log(new LogSettings(8, true)).build())
+                    .durability("replicated")
+                    .log(new LogSettings(8, true))
+                    .build())
             .strict(true)
             .spread("group")
             .hypervisor(Hypervisor.QEMU)
@@ -122,7 +124,15 @@ class CopiedSettingsTest {
                     .health(new HealthCheck(List.of("true"), 5, 2, 3, 60, true))
                     .stored(List.of(new SecretUse("db", "0123456789ab", "password", null)))
                     .setup(new GuestSetup(
-                            "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20, Map.of("core", new ResourceLimit(1, 2)), Map.of("vm.a", "b")))
+                            "web",
+                            Map.of("db", "10.0.0.2"),
+                            List.of("10.0.0.1"),
+                            Map.of("/tmp", ""),
+                            true,
+                            3,
+                            20,
+                            Map.of("core", new ResourceLimit(1, 2)),
+                            Map.of("vm.a", "b")))
                     .build())
             .id("1".repeat(32))
             .build();
@@ -148,7 +158,9 @@ class CopiedSettingsTest {
                     .startup(new Startup("web", Startup.Role.JOB, Map.of("db", Startup.Condition.HEALTHY)))
                     .freshDisk(true)
                     .pruneReplicas(true)
-                    .minCopies(1).recreate(true).schedule(new JobSchedule("0 0 * * *", "UTC"))
+                    .minCopies(1)
+                    .recreate(true)
+                    .schedule(new JobSchedule("0 0 * * *", "UTC"))
                     .build())
             .build();
 
@@ -184,9 +196,9 @@ class CopiedSettingsTest {
             entry("spec.extras.imageVolumes", "replaced by volumes when the image is resolved"),
             entry("spec.workload.stored.file", "it excludes a name and a bundle; ComposeTest covers it"),
             entry("spec.extras.shares", "it excludes a bundle; RenamedDeploymentTest covers it"),
-entry("spec.extras.fileServer", "a role in a deployment"),
-entry("spec.workload.stored.variables", "it excludes a name and a bundle; ComposeTest covers it"),
-entry("spec.workload.args", "merged into the command when the image is resolved"),
+            entry("spec.extras.fileServer", "a role in a deployment"),
+            entry("spec.workload.stored.variables", "it excludes a name and a bundle; ComposeTest covers it"),
+            entry("spec.workload.args", "merged into the command when the image is resolved"),
             entry("spec.workload.entrypoint", "merged into the command when the image is resolved"));
 
     private static final Map<String, String> OWN_IN_A_COPY = Map.ofEntries(
@@ -201,8 +213,8 @@ entry("spec.workload.args", "merged into the command when the image is resolved"
             entry("spec.extras.volumes.name", "a copy gets its own volume"),
             entry("spec.extras.folders", "host directories must be granted again"),
             entry("rules.freshDisk", "only a deploy uses it"),
-entry("rules.recreate", "only a deploy uses it"),
-entry("rules.schedule", "only the job of a deployment has one"),
+            entry("rules.recreate", "only a deploy uses it"),
+            entry("rules.schedule", "only the job of a deployment has one"),
             entry("rules.pruneReplicas", "only a deploy uses it"));
 
     private static final Map<String, String> NOT_IN_A_BUNDLE = Map.ofEntries(

@@ -9,7 +9,6 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
-import dev.stardust.scheduler.deploy.Replacement;
 import dev.stardust.scheduler.deploy.ScheduledJobs;
 import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.move.DrainController;

@@ -149,10 +149,12 @@ public record RolloutEntry(
 
     private static final String ABANDONED = "-abandoned";
 
-/** Whether this is a result of {@link #abandoned}. */
-public boolean wasAbandoned() { return id.endsWith(ABANDONED); }
+    /** Whether this is a result of {@link #abandoned}. */
+    public boolean wasAbandoned() {
+        return id.endsWith(ABANDONED);
+    }
 
-/** Returns this rollout halted, with an id that no leader executes. */
+    /** Returns this rollout halted, with an id that no leader executes. */
     public RolloutEntry abandoned(String why) {
         return new RolloutEntry(
                 id + ABANDONED,

@@ -67,8 +67,6 @@ public record Extras(
         shape = shape == null ? Shape.DEFAULT : shape;
     }
 
-    
-
     /** Creates a value without persistent memory. */
     public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
         this(devices, volumes, folders, null, null, null, null, null, null, null, false, null);

@@ -41,12 +41,17 @@ final class RuntimeFields {
         return Hypervisor.CONTAINER;
     }
 
-/** Errors are recorded in the reader. */
-static void requireSupported(FieldReader in, Hypervisor hypervisor, Extras extras, Workload workload) {
- if (hypervisor != Hypervisor.CONTAINER) { return; }
- if (!extras.shares().isEmpty()) { in.error("volumes", "a container cannot mount a shared volume: run it as a VM"); }
- if (workload.guest().sysctls() != null && !workload.guest().sysctls().keySet().stream().allMatch(GuestSetup::isOfContainer)) {
-   in.error("sysctls", "a container can set only net.*: set the others on its hosts, or run it as a VM");
- }
-}
+    /** Errors are recorded in the reader. */
+    static void requireSupported(FieldReader in, Hypervisor hypervisor, Extras extras, Workload workload) {
+        if (hypervisor != Hypervisor.CONTAINER) {
+            return;
+        }
+        if (!extras.shares().isEmpty()) {
+            in.error("volumes", "a container cannot mount a shared volume: run it as a VM");
+        }
+        if (workload.guest().sysctls() != null
+                && !workload.guest().sysctls().keySet().stream().allMatch(GuestSetup::isOfContainer)) {
+            in.error("sysctls", "a container can set only net.*: set the others on its hosts, or run it as a VM");
+        }
+    }
 }

@@ -95,8 +95,8 @@ final class VmFields {
         String spread = in.flag("spread", false) || rules.apart() ? file.deployment + "/" + name : file.spread;
         Hypervisor hypervisor = RuntimeFields.read(in);
         Workload workload = WorkloadFields.read(in);
- RuntimeFields.requireSupported(in, hypervisor, extras, workload);
-requireNoneHidden(in, extras, workload);
+        RuntimeFields.requireSupported(in, hypervisor, extras, workload);
+        requireNoneHidden(in, extras, workload);
         rules = rules.toBuilder().startup(Startup.read(in, name, rules)).build();
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {

@@ -1,5 +1,4 @@
 package dev.stardust.vm.start;
-import java.util.Locale;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -21,6 +20,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.UUID;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -65,7 +65,9 @@ final class LinuxFiles {
         return file(
                 initrdName(linux)
                         + (persistentMemory && linux.initrd() == null ? "-persistent" : "")
-                        + (nfs == NfsRole.NONE || linux.initrd() != null ? "" : "-nfs-" + nfs.name().toLowerCase(Locale.ROOT)),
+                        + (nfs == NfsRole.NONE || linux.initrd() != null
+                                ? ""
+                                : "-nfs-" + nfs.name().toLowerCase(Locale.ROOT)),
                 verified,
                 target -> {
                     if (linux.initrd() != null) {

@@ -1,5 +1,4 @@
 package dev.stardust.ops.cli.deploy;
-import dev.stardust.ops.compose.StorageNotes;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
@@ -14,6 +13,7 @@ import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.cli.vm.PsCommand;
 import dev.stardust.ops.compose.Preparation.Mode;
+import dev.stardust.ops.compose.StorageNotes;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;

@@ -1,5 +1,4 @@
 package dev.stardust.ops.cli.deploy;
-import dev.stardust.ops.compose.StorageNotes;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
@@ -9,6 +8,7 @@ import dev.stardust.ops.cli.support.TextFiles;
 import dev.stardust.ops.compose.Binds;
 import dev.stardust.ops.compose.ComposeOptions;
 import dev.stardust.ops.compose.DefaultFiles;
+import dev.stardust.ops.compose.StorageNotes;
 import dev.stardust.ops.compose.Translation;
 import java.nio.file.Path;
 import java.util.List;
@@ -76,7 +76,9 @@ final class DeployFiles {
      * @param compose null for a deployment file
      */
     record Source(Path file, String original, Translation compose) {
- StorageNotes storageNotes(String deployment) { return new StorageNotes(name().toString(), text(), compose == null ? deployment : null); }
+        StorageNotes storageNotes(String deployment) {
+            return new StorageNotes(name().toString(), text(), compose == null ? deployment : null);
+        }
 
         String text() {
             return compose == null ? original : compose.text();

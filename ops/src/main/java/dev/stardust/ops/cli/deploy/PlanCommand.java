@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli.deploy;
-import dev.stardust.ops.compose.StorageNotes;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.compose.Preparation;
+import dev.stardust.ops.compose.StorageNotes;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Plan;
 import java.io.PrintWriter;

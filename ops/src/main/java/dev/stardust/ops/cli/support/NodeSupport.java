@@ -9,9 +9,9 @@ public final class NodeSupport {
     private NodeSupport() {}
 
     /**
- * Refuses a node that does not know a query parameter.
- *
- * @param options the options of the command that need the parameter */
+     * Refuses a node that does not know a query parameter.
+     *
+     * @param options the options of the command that need the parameter */
     public static void require(ApiClient client, Operation<?, ?> operation, String parameter, String options) {
         if (!client.get("/openapi.json")
                 .path("paths")
