@@ -90,7 +90,10 @@ bool volume_is_empty(const char *path) {
 }
 
 void volume_give_owner(const char *path, const struct stat *covered) {
-    if (volume_is_empty(path) && (chown(path, covered->st_uid, covered->st_gid) < 0 || chmod(path, covered->st_mode & 07777) < 0)) {
+    struct stat root;
+    bool as_formatted = stat(path, &root) == 0 && root.st_uid == 0 && root.st_gid == 0 && (root.st_mode & 07777) == 0755;
+    if (as_formatted && volume_is_empty(path) &&
+        (chown(path, covered->st_uid, covered->st_gid) < 0 || chmod(path, covered->st_mode & 07777) < 0)) {
         dprintf(2, "stardust-agent: cannot change the owner of %s: %s\n", path, strerror(errno));
     }
 }

@@ -176,6 +176,9 @@ class JvmServiceTest extends OnThreeHosts {
                 1,
                 user.type("deployment run --skip-busy-volumes app db cat /data/file")
                         .code());
+        user.out("deployment stop app");
+        user.out("volume resize data 32MiB");
+        user.out("deployment start app");
         user.out("stop db");
         user.out("deployment run app db cat /data/file");
         assertEquals("db\n", user.out("ps -q"));

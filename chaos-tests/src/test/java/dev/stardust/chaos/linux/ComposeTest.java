@@ -174,6 +174,7 @@ class ComposeTest {
         assertTrue(run("plan").ok().out().contains("--binds volumes"));
         assertContains(run("deploy", "--binds", "volumes"), 0, "into volume share-bind.media");
 
+        assertEquals("public\n", user.shell("share-writer", "ls /media"));
         assertEquals(
                 "value 999 unlimited 777 1048576\n",
                 user.shell(

@@ -51,6 +51,11 @@ final class Ext4Edits {
         }
     }
 
+    void setRoot(long uid, long gid, int mode) {
+        script.append("set_inode_field / uid " + uid + "\nset_inode_field / gid " + gid + "\nset_inode_field / mode "
+                + mode + "\n");
+    }
+
     private static String quoted(String path) throws BadArchiveException {
         String quoted = '"' + path.replace("\"", "\"\"") + '"';
         if (path.matches("(?s).*[\\r\\n\\x00].*") || FileNames.bytes(quoted).length > MAX_NAME_BYTES) {

@@ -113,7 +113,7 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
                 .map(mount -> deployed.stream()
                         .filter(had -> had.path().equals(mount.path()))
                         .findFirst()
-                        .map(had -> mount.named(had.name()))
+                        .map(had -> mount.named(had.name()).sized(0))
                         .orElse(mount))
                 .filter(mount -> !skipsBusy || isFree(mount, active))
                 .toList();

@@ -152,8 +152,14 @@ public final class Volumes {
      * @param path a path on the node's host
      * @param size missing for the size that the contents need
      * @param host missing for the node that receives the request
+     * @param exactRoot true if the volume's root gets the owner and mode of the imported directory, and no lost+found
      */
-    public record FromFile(@Needed String path, String size, String host) {}
+    public record FromFile(@Needed String path, String size, String host, Boolean exactRoot) {
+        /** A request for a volume whose root belongs to root. */
+        public FromFile(String path, String size, String host) {
+            this(path, size, host, null);
+        }
+    }
 
     /**
      * A request to reset a volume to an earlier state.

@@ -2,6 +2,7 @@ package dev.stardust.ops.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.DiskFile;
+import dev.stardust.chunk.format.Ext4Root;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.ops.api.FileExecutor;
@@ -37,12 +38,12 @@ public record VolumeImporter(
         return catalog.get().current().thenCompose(picture -> {
             String host = contents.hostForNew(picture, List.of(name), request.host());
             return io.get()
-                    .submit(() -> store(file, host, wantedMib, job))
+                    .submit(() -> store(file, host, wantedMib, Boolean.TRUE.equals(request.exactRoot()), job))
                     .thenCompose(volume -> contents.create(picture, name, volume));
         });
     }
 
-    private VolumeEntry store(Path file, String host, int wantedMib, Job job) throws IOException {
+    private VolumeEntry store(Path file, String host, int wantedMib, boolean exactRoot, Job job) throws IOException {
         VolumeEntry volume;
         try (DiskFile disk = DiskFile.open(file, DataLayout.temporary(settings.data()))) {
             if (!DiskContents.isExt(disk.path())) {
@@ -61,6 +62,9 @@ public record VolumeImporter(
             if (neededMib > mostMib) {
                 throw new IOException("cannot import " + file.getFileName() + ": it needs " + neededMib
                         + " MiB, but the volume is limited to " + mostMib + " MiB");
+            }
+            if (exactRoot && disk.isCreatedFromFiles()) {
+                Ext4Root.copy(file, disk.path());
             }
             ChunkId content = new ImageImporter(chunkNode.get().tier())
                     .importImage(disk, false, job::progressOrCancel)

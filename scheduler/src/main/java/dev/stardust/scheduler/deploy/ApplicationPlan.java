@@ -65,8 +65,10 @@ public final class ApplicationPlan {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot scale, start or partly change deployment " + deployment
-                            + ": its last deploy has halted. Deploy a working file, or run 'stardust deployment rollback "
-                            + deployment + "' first");
+                            + ": its last deploy has halted. Deploy a working file first"
+                            + (Revision.all(picture, deployment).size() > 1
+                                    ? ", or run 'stardust deployment rollback " + deployment + "'"
+                                    : ""));
         }
     }
 

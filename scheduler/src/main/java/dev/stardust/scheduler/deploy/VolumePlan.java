@@ -59,7 +59,7 @@ public final class VolumePlan {
                     requireAlone(vm.spec().name(), volume);
                 }
                 sizesMib.put(volume.name(), wanted);
-            } else if (has != wanted && !back) {
+            } else if (has != wanted && !back && !hasGrown(vm, volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "VM " + vm.spec().name() + " specifies " + wanted + " MiB for volume " + volume.name()
@@ -67,6 +67,13 @@ public final class VolumePlan {
                                 + (wanted > has ? ", or enlarge the volume with 'stardust volume resize'" : ""));
             }
         }
+    }
+
+    /** A stored revision cannot be edited, so it must stay usable after 'volume resize'. */
+    private boolean hasGrown(VmEntry vm, VolumeMount volume) {
+        return !vm.deployment().isEmpty()
+                && there.containsKey(volume.name())
+                && there.get(volume.name()).sizeMib() > volume.sizeMib();
     }
 
     private void requireFilled(String volume) {

@@ -101,9 +101,13 @@ final class BoundVolumes {
                                 + "'. To use the volume as it is, run 'stardust rm --force "
                                 + String.join(" ", binding) + "'");
             }
+            if (all().get(name).used() && !mounted && chosen) {
+                err.println(
+                        Printable.of("warning: volume " + name + " exists, so " + directory + " is not copied again"));
+            }
             if (!all().get(name).used() && binding.isEmpty()) {
-                String newer = "volume " + name + " has taken the place of " + directory
-                        + ", so the directory lacks the later writes";
+                String newer = "volume " + name + " was once copied from " + directory
+                        + ", and the one that was used last has the newer files";
                 if (!chosen) {
                     throw new CliException(
                             CliException.CONFLICT,
@@ -174,7 +178,7 @@ final class BoundVolumes {
                         path -> Jobs.run(
                                 client,
                                 Volumes.IMPORT,
-                                new Volumes.FromFile(path, SIZE, host),
+                                new Volumes.FromFile(path, SIZE, host, true),
                                 name,
                                 state -> {},
                                 name));

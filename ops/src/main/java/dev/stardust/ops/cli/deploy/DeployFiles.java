@@ -111,7 +111,7 @@ final class DeployFiles {
         return readWith(name, deployment -> Binds.ON_HOST);
     }
 
-    /** Also applies the choice of {@code --binds} that the deployment remembers, unless that option is given. */
+    /** Also applies the choice of {@code --binds} that the deployment remembers, unless an option overrides it. */
     Source read(String name, Supplier<ApiClient> client) {
         return readWith(name, deployment -> BoundVolumes.remembered(client.get(), deployment));
     }
@@ -157,10 +157,11 @@ final class DeployFiles {
         Translation asGiven = translate.apply(new Binds(
                 "volumes".equals(binds),
                 keptBinds.stream()
+                        .filter(path -> !path.toString().isEmpty())
                         .map(path ->
                                 context.path(path.toString()).toAbsolutePath().toString())
                         .collect(Collectors.toSet())));
-        Binds earlier = choosesBinds() ? Binds.ON_HOST : remembered.apply(asGiven.name());
+        Binds earlier = "host".equals(binds) || !keptBinds.isEmpty() ? Binds.ON_HOST : remembered.apply(asGiven.name());
         Translation compose = earlier.volumes() ? translate.apply(earlier) : asGiven;
         compose.warnings().forEach(warning -> context.err().println("warning: " + Printable.of(warning)));
         return new Source(first, text, compose);
