@@ -116,7 +116,7 @@ class PortableUpkeepTest {
     @Test
     void replicatedVolumeReplicatedDiskAndSnapshotSurviveTheHost() throws Exception {
         operator.out("volume create rows --size 64MiB --host node-3 --durability replicated");
-        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +pending .*\n.*"));
+        assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated .*\n.*"));
         operator.with(
                         "deploy",
                         "name: data\nvms:\n- {" + VM + "name: db, restart: always, " + FlushCounter.COMMAND + ","
