@@ -22,7 +22,7 @@ public final class DiskFile implements DiskData {
     private static final int MAX_NESTING = 3;
 
     private final String name;
-    private final RawFile raw;
+    private RawFile raw;
     private final Path path;
     private final boolean temporary;
     private final ContainerConfig container;
@@ -209,6 +209,13 @@ public final class DiskFile implements DiskData {
         return createdFromFiles;
     }
 
+    /** Gives the root of a disk that was created from files the owner and mode of its source. Internal: not part of the supported API. */
+    public void copyRootOf(Path source) throws IOException {
+        raw.close();
+        Ext4Root.copy(source, path);
+        raw = RawFile.open(path);
+    }
+
     /** Returns the raw image. A converted copy exists only until this is closed. */
     public Path path() {
         return path;
@@ -256,7 +263,8 @@ public final class DiskFile implements DiskData {
 
     @Override
     public void close() throws IOException {
-        try (raw) {
+        RawFile open = raw;
+        try (open) {
             if (temporary) {
                 Files.deleteIfExists(path);
             }

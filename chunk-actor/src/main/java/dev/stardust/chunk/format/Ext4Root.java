@@ -11,8 +11,8 @@ import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
-/** Makes the root of a new ext4 image equal to the directory that it was created from. Internal: not part of the supported API. */
-public final class Ext4Root {
+/** Makes the root of a new ext4 image equal to the directory that it was created from. */
+final class Ext4Root {
     private static final int DIRECTORY = 0040000;
     private static final int PERMISSIONS = 07777;
 
@@ -23,7 +23,7 @@ public final class Ext4Root {
      *
      * @param source a directory, or an uncompressed tar whose first entry is that directory
      */
-    public static void copy(Path source, Path image) throws IOException {
+    static void copy(Path source, Path image) throws IOException {
         if (Files.isDirectory(source)) {
             Map<String, Object> root = Files.readAttributes(source, "unix:uid,gid,mode");
             set(

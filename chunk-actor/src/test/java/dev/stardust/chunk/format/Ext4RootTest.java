@@ -39,6 +39,11 @@ class Ext4RootTest {
 
         Ext4Root.copy(archive, image);
         assertTrue(list(image).contains("/2/040750/70000/999/./"), list(image));
+
+        try (DiskFile disk = DiskFile.open(archive, folder.resolve("temporary"))) {
+            disk.copyRootOf(archive);
+            assertTrue(list(disk.path()).contains("/2/040750/70000/999/./"));
+        }
     }
 
     private static String list(Path image) throws Exception {

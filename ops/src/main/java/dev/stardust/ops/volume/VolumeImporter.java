@@ -2,7 +2,6 @@ package dev.stardust.ops.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.DiskFile;
-import dev.stardust.chunk.format.Ext4Root;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.ops.api.FileExecutor;
@@ -64,7 +63,7 @@ public record VolumeImporter(
                         + " MiB, but the volume is limited to " + mostMib + " MiB");
             }
             if (exactRoot && disk.isCreatedFromFiles()) {
-                Ext4Root.copy(file, disk.path());
+                disk.copyRootOf(file);
             }
             ChunkId content = new ImageImporter(chunkNode.get().tier())
                     .importImage(disk, false, job::progressOrCancel)
