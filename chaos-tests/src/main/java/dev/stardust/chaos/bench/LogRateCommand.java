@@ -62,7 +62,8 @@ final class LogRateCommand implements Callable<Integer>, Need.Declared {
             teardown.add(() -> LocalCluster.deleteTree(folder));
             Shell stardust = PodmanCommand.stardust(folder, teardown);
             Shell podman = Shell.of(folder.resolve("podman"), Podman.command(folder, teardown), Map.of());
-            type(podman, "$it load -i box.tar && $it tag $($it images -q) busybox");
+            type(stardust, "$it load -i box.tar");
+            type(podman, "$it load -i box.tar && $it tag $($it images -q) box");
             List<Writer> writers = new ArrayList<>();
             for (int mb : List.of(20, 200)) {
                 writers.add(new Writer("podman", podman, "--log-driver k8s-file", mb));
@@ -92,7 +93,7 @@ final class LogRateCommand implements Callable<Integer>, Need.Declared {
                 + writer.mb() * LINES_PER_MB + "; read ended rest </proc/uptime; echo took $began $ended";
         String[] times = type(
                         writer.shell(),
-                        "$it run -d --name writer " + writer.options() + " busybox sh -c '" + script
+                        "$it run -d --name writer " + writer.options() + " box sh -c '" + script
                                 + "' >/dev/null && $it wait writer >/dev/null && $it logs writer | grep -a ^took && $it rm writer >/dev/null")
                 .strip()
                 .split(" ");
