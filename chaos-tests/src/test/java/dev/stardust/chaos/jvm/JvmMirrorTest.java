@@ -213,6 +213,10 @@ class JvmMirrorTest extends OnThreeHosts {
         cluster.stopNode("node-2");
         cluster.startNode("node-3");
         cluster.startNode("node-2");
+        // A node starts unfenced, and the VMs of an unfenced host must not fail over.
+        await("node-2 is fenced", () -> picture()
+                .find(Kind.FENCED, picture().hostNamed("node-2"))
+                .orElse(false));
 
         cluster.loseHost("node-2");
 
