@@ -87,6 +87,7 @@ enum {
     T_LINK,
     T_SAME,
     T_PARKS,
+    T_WAITS,
 };
 
 /* Operations of F_CALL. */
@@ -112,6 +113,7 @@ enum {
     OP_PUT_FILE = 30,
     OP_MOUNT_FILE,
     OP_MOUNT_SHARED,
+    OP_BOOT,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

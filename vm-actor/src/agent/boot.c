@@ -5,6 +5,8 @@
 #include "cmdline.h"
 #include "defaults.h"
 #include "deferred.h"
+#include "early.h"
+#include "host.h"
 #include "identity.h"
 #include "modules.h"
 #include "mounts.h"
@@ -35,11 +37,13 @@ static const char beside_name[] = "/stardust-agent";
  */
 static void leave_agent(int program, const char *proc) {
     char modules[16];
-    char *const arguments[] = {"@stardust-agent", "--beside", (char *)proc, modules, NULL};
+    char port[16];
+    char *const arguments[] = {"@stardust-agent", "--beside", (char *)proc, modules, port, (char *)cmdline_given(), NULL};
     char *const variables[] = {NULL};
     if (fork() == 0) {
         setsid();
-        snprintf(modules, sizeof modules, "%d", dup(modules_directory())); /* The copy stays open across exec. */
+        snprintf(modules, sizeof modules, "%d", dup(modules_directory())); /* The copies stay open across exec. */
+        snprintf(port, sizeof port, "%d", dup(host_port()));
         syscall(SYS_execveat, program, "", arguments, variables, AT_EMPTY_PATH);
         dprintf(2, "stardust-agent: cannot keep running in the background: %s\n", strerror(errno));
         _exit(1);
@@ -145,8 +149,11 @@ static bool boot_own(char **arguments, char **variables) {
     int program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int first_root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     modules_read();
-    enum drivers wanted = cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL;
-    modules_for_devices(wanted, cmdline_word("stardust.parallel") != NULL);
+    if (cmdline_word("stardust.wait") != NULL) {
+        early_wait();
+    } else {
+        modules_for_boot();
+    }
     if (cmdline_word("stardust.selftest") != NULL) {
         selftest_run(true);
     }

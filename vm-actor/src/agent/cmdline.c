@@ -4,11 +4,13 @@
 #include <ctype.h>
 #include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 enum { MAX_WORDS = 256, LINE_BYTES = 4096 };
 
+static char given[LINE_BYTES / 2];
 static char line[LINE_BYTES];
 static char *words[MAX_WORDS];
 static int count;
@@ -39,12 +41,21 @@ static void split(void) {
 
 void cmdline_read(int proc) {
     int in = proc < 0 ? open("/proc/cmdline", O_RDONLY | O_CLOEXEC) : openat(proc, "cmdline", O_RDONLY | O_CLOEXEC);
-    ssize_t length = in < 0 ? 0 : read(in, line, sizeof line - 1);
+    size_t start = (size_t)snprintf(line, sizeof line, "%s ", given);
+    ssize_t length = in < 0 ? 0 : read(in, line + start, sizeof line - start - 1);
     if (in >= 0) {
         close(in);
     }
-    line[length > 0 ? length : 0] = 0;
+    line[start + (size_t)(length > 0 ? length : 0)] = 0;
     split();
+}
+
+void cmdline_give(const char *options) {
+    strncpy(given, options, sizeof given - 1);
+}
+
+const char *cmdline_given(void) {
+    return given;
 }
 
 void cmdline_set(const char *text) {

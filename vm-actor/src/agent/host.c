@@ -204,10 +204,6 @@ static void open_port(void) {
         }
     }
     globfree(&found);
-    if (port >= 0) {
-        fcntl(port, F_SETOWN, getpid());
-        signal_changes(true);
-    }
 }
 
 static void look_for_devices(void) {
@@ -216,10 +212,26 @@ static void look_for_devices(void) {
     open_port();
     listen_vsock();
     if (port >= 0) {
+        fcntl(port, F_SETOWN, getpid());
+        signal_changes(connection < 0);
         host_look();
     } else if (listener < 0) {
         timer_set(&devices, now_ms() - since < SOON_FOR_MS ? SOON_MS : LATER_MS);
     }
+}
+
+void host_suspend(void) {
+    unwatch(connection);
+    unwatch(listener);
+}
+
+int host_port(void) {
+    return port;
+}
+
+void host_use_port(int fd) {
+    port = fd;
+    fcntl(port, F_SETFD, FD_CLOEXEC);
 }
 
 void host_at_devices(void) {

@@ -10,6 +10,12 @@ bool host_at_socket(const char *path);
 void host_at_listener(int fd);
 /* Listens on the virtio-serial port or on vsock, as soon as either exists. */
 void host_at_devices(void);
+/* Ignores the host until the next `host_step`. */
+void host_suspend(void);
+/* Returns the open virtio-serial port, or -1. Closing the port would discard a handshake that the host has sent. */
+int host_port(void);
+/* Sets that descriptor in a process that has inherited it. */
+void host_use_port(int fd);
 /* Runs one iteration of the event loop: serves the connection and waits for events. */
 void host_step(void);
 bool host_is_connected(void);

@@ -54,7 +54,7 @@ static bool put_text(const char *path, const char *text, bool create) {
     return good;
 }
 
-static bool stir(const struct frame *frame) {
+bool identity_reseed(const struct frame *frame) {
     struct field seed;
     if (!find_field(frame, T_BYTES, &seed) || seed.length > MAX_ENTROPY_BYTES) {
         errno = EINVAL;
@@ -299,7 +299,7 @@ void identity_renew(const struct frame *frame) {
     if ((id != NULL || name != NULL) && !is_id(id)) {
         errno = EINVAL;
         wrong = "an identity must be 32 lower-case hex digits";
-    } else if (!stir(frame)) {
+    } else if (!identity_reseed(frame)) {
         wrong = "cannot reseed the random number generator";
     } else if (id == NULL) {
         hold_became(LIFE_RESTORED);

@@ -18,4 +18,7 @@ void identity_renew(const struct frame *frame);
 /* Waits, for a limited time, until SSH host keys that are being generated exist. */
 void identity_await_keys(void);
 
+/* Reseeds the kernel's random number generator with the frame's bytes. Returns false and sets errno on failure. */
+bool identity_reseed(const struct frame *frame);
+
 #endif

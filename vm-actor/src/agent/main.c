@@ -184,8 +184,10 @@ int main(int count, char **arguments) {
     if (count >= 4 && strcmp(arguments[1], "--ssh") == 0) {
         return ssh_command(arguments[2], arguments[3], count - 4, arguments + 4);
     }
-    if (count == 4 && strcmp(arguments[1], "--beside") == 0) {
+    if (count == 6 && strcmp(arguments[1], "--beside") == 0) {
         modules_use(atoi(arguments[3]));
+        host_use_port(atoi(arguments[4]));
+        cmdline_give(arguments[5]);
         if (strcmp(arguments[2], "-") != 0) {
             boot_follow(atoi(arguments[2]));
         } else {

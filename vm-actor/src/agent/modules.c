@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "modules.h"
 
+#include "cmdline.h"
 #include "process.h"
 #include "sysfs.h"
 
@@ -22,6 +23,9 @@ enum { MAX_RULES = 256, MAX_NEEDS = 16, LINE_BYTES = 4096, PATTERN_BYTES = 64, F
 
 static const char folder_path[] = "/modules";
 static const char hotplug_prefix[] = "hotplug-";
+
+/* Subsets of the drivers. Each includes the previous one. */
+enum drivers { DRIVERS_OF_DISKS, DRIVERS_NEEDED, DRIVERS_ALL };
 
 /* A line of /modules/table. */
 static struct rule {
@@ -174,14 +178,26 @@ static int apply_in_child(struct rule *rule) {
     return 0;
 }
 
+void modules_for_buses(void) {
+    each_match("{pci,platform}", DRIVERS_ALL, apply);
+}
+
 /* The drivers of each bus expose the devices of the next. */
-void modules_for_devices(enum drivers which, bool parallel) {
-    each_match("{pci,platform}", which, apply);
+static void for_devices(enum drivers which, bool parallel) {
+    modules_for_buses();
     if (parallel) {
         each_match("virtio", which, apply_in_child);
     }
     each_match("virtio", which, apply);
     each_match("scsi", which, apply);
+}
+
+void modules_for_boot(void) {
+    for_devices(cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL, cmdline_word("stardust.parallel") != NULL);
+}
+
+void modules_for_devices(void) {
+    for_devices(DRIVERS_ALL, false);
 }
 
 void modules_await(void) {
@@ -224,7 +240,7 @@ static int delete_unless_for_hotplug(const char *file) {
 
 void modules_for_later(void) {
     modules_for("later");
-    modules_for_devices(DRIVERS_ALL, false);
+    modules_for_devices();
     each_file(delete_unless_for_hotplug);
 }
 

@@ -10,10 +10,15 @@
  * immediately in name order.
  */
 void modules_read(void);
-/* Subsets of the drivers. Each includes the previous one. */
-enum drivers { DRIVERS_OF_DISKS, DRIVERS_NEEDED, DRIVERS_ALL };
-/* Loads the drivers of the devices that are present. With `parallel`, it waits only for those of disks. */
-void modules_for_devices(enum drivers which, bool parallel);
+/* Loads the drivers that expose the virtio devices. */
+void modules_for_buses(void);
+
+/* Loads the drivers of the devices that are present. */
+void modules_for_devices(void);
+
+/* The same at boot, where stardust.delayed omits some drivers, and stardust.parallel waits only for those of disks. */
+void modules_for_boot(void);
+
 /* Waits for the drivers that are loading in parallel. */
 void modules_await(void);
 /* Loads the modules of the lines with exactly this pattern. */

@@ -2,6 +2,7 @@
 #include "requests.h"
 
 #include "deferred.h"
+#include "early.h"
 #include "filesystems.h"
 #include "little.h"
 #include "parking.h"
@@ -39,6 +40,9 @@ static void hello(const struct frame *frame) {
     add_number(&fields, T_VERSION, PROTOCOL_VERSION);
     add_bytes(&fields, T_NONCE, nonce.bytes, nonce.length);
     add_number(&fields, T_PARKS, 1);
+    if (early_state() != EARLY_OVER) {
+        add_number(&fields, T_WAITS, early_state());
+    }
     send_fields(F_HELLO_REPLY, frame->stream, &fields);
 }
 

@@ -36,7 +36,7 @@ static bool wait_for(const char *which) {
             return false;
         }
         nanosleep(&step, NULL);
-        modules_for_devices(DRIVERS_ALL, false);
+        modules_for_devices();
     }
     return true;
 }

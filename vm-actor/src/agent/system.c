@@ -3,6 +3,7 @@
 #include "agent.h"
 #include "container.h"
 #include "deferred.h"
+#include "early.h"
 #include "files.h"
 #include "filesystems.h"
 #include "hold.h"
@@ -299,6 +300,9 @@ void call(const struct frame *frame) {
         break;
     case OP_SET_MACS:
         network_set_macs(frame);
+        break;
+    case OP_BOOT:
+        early_continue(frame);
         break;
     case OP_PING:
         done(frame->stream);

@@ -218,7 +218,13 @@ struct arrival *arrival_begin_window(char *memory, size_t bytes, const char *lis
     if (!a) return NULL;
     a->base = -1;
     a->window = window_open(list);
-    return begin(a, memory, bytes, here, wanted, once);
+    /* The marker file does not cover the zeros after the last layer. */
+    size_t end = a->window && window_end(a->window) < bytes ? window_end(a->window) : bytes;
+    if (a->window && !window_map(a->window, memory, end, bytes)) {
+        window_close(a->window);
+        a->window = NULL;
+    }
+    return begin(a, memory, end, here, wanted, once);
 }
 
 int arrival_is_whole(struct arrival *a) { return a->whole; }

@@ -56,6 +56,10 @@ bool window_find(const char *list, const char *name, size_t *offset, size_t *byt
     return found;
 }
 
+size_t window_end(const struct window *window) {
+    return window->count == 0 ? 0 : window->parts[window->count - 1].offset + window->parts[window->count - 1].bytes;
+}
+
 static bool map(char *at, size_t bytes, int fd, size_t offset) {
     int flags = MAP_FIXED | (fd < 0 ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED);
     return bytes == 0 || mmap(at, bytes, PROT_READ, flags, fd, (off_t)offset) != MAP_FAILED;

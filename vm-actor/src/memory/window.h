@@ -12,6 +12,9 @@ struct window *window_open(const char *list);
 /* Finds the file with that name in a list. Of a repeated layer it finds the highest position, which is the one that guests mount. */
 bool window_find(const char *list, const char *name, size_t *offset, size_t *bytes);
 
+/* Returns the end of the last file. */
+size_t window_end(const struct window *window);
+
 /* Maps a range of the window that starts at `memory`, read-only. Gaps read as zeros. */
 bool window_map(const struct window *window, char *memory, size_t from, size_t to);
 

@@ -33,7 +33,8 @@ public final class Benches {
         all.put("network", new NetworkCommand());
         all.put("podman", new PodmanCommand());
         all.put("sizes", new SizesCommand());
-        all.put("state", new StateCommand());
+        all.put("starts", new StartsCommand());
+all.put("state", new StateCommand());
         all.put("store", new StoreCommand());
         all.put("tokens", new TokensCommand());
         all.put("versions", new VersionsCommand());

@@ -85,7 +85,7 @@ final class VersionsCommand implements Callable<Integer>, Need.Declared {
         }
     }
 
-    private static ReportTable table(Timings older, Timings today) {
+    static ReportTable table(Timings older, Timings today) {
         ReportTable table = new ReportTable("", "older, ms", "its spread", "this, ms", "this / older");
         for (String what : today.names()) {
             table.row(

@@ -37,7 +37,10 @@ public final class ShapedLink implements AutoCloseable {
         /** 1 Gbit/s without delay or loss. */
         public static final Shape GIGABIT = new Shape(1000, 0, 0);
 
-        /** 100 Mbit/s with a round trip of 50 ms and 0.1% loss. */
+        /** Faster than any host can send. */
+public static final Shape UNLIMITED = new Shape(200_000, 0, 0);
+
+/** 100 Mbit/s with a round trip of 50 ms and 0.1% loss. */
         public static final Shape LONG_DISTANCE = new Shape(100, 50, 0.001);
 
         public long bytesPerSecond() {

@@ -20,13 +20,16 @@ final class DriverIdleStrategy implements IdleStrategy {
     /** After this many bytes at once, more will follow, such as a migration's final round while the guest is paused. */
     private static final int BULK_BYTES = 16 << 10;
 
-    private static final int ALERT_NAPS = 200;
+    private static final int ALERT_NAPS = 60;
 
     /** A stream is expected to open within this time after it was announced. */
     private static final long EXPECTED_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final IdleStrategy napping = StreamIdle.napping(2);
-    private final Runnable afterCommands;
+    /** One system call carries 64 KiB. A longer sleep would add to the downtime of a migration. */
+private final BulkIdle bulk = new BulkIdle(128 << 10, TimeUnit.MICROSECONDS.toNanos(500));
+
+private final Runnable afterCommands;
     private final StreamActivity activity;
     private final BooleanSupplier needsPolling;
     private int alert;
@@ -63,7 +66,8 @@ final class DriverIdleStrategy implements IdleStrategy {
             if (workCount > KEEP_ALIVE_BYTES) {
                 activity.expect(StreamActivity.AFTER_DATA_MS);
             }
-            if (workCount >= BULK_BYTES) {
+            bulk.moved(workCount);
+if (workCount >= BULK_BYTES) {
                 alert = ALERT_NAPS;
             }
             reset();
@@ -77,7 +81,7 @@ final class DriverIdleStrategy implements IdleStrategy {
         resting = Thread.currentThread();
         if (alert > 0) {
             alert--;
-            LockSupport.parkNanos(StreamIdle.ALERT_NAP_NS);
+bulk.idle();
         } else if (System.nanoTime() - expectsUntilNs < 0) {
             LockSupport.parkNanos(2 * StreamIdle.ALERT_NAP_NS);
         } else if (activity.isActive()) {

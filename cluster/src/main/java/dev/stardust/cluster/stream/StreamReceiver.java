@@ -112,6 +112,16 @@ public final class StreamReceiver implements AutoCloseable {
         return fragments;
     }
 
+    /** Like {@link #poll}, but sleeps if nothing has arrived. Internal: not part of the supported API. */
+    public void pollOrSleep(FrameHandler to, int fragmentLimit, BulkIdle idle) {
+        long before = receipt().payloadBytes();
+        if (poll(to, fragmentLimit) > 0) {
+            idle.moved(receipt().payloadBytes() - before);
+        } else {
+            idle.idle();
+        }
+    }
+
     /** Stops receiving; the sender notices. */
     @Override
     public void close() {

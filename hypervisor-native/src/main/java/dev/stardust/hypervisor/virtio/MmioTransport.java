@@ -526,7 +526,11 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
             throw new IllegalArgumentException("the guest driver uses features 0x" + Long.toHexString(features.driver())
                     + ", but this device offers 0x" + Long.toHexString(features.offered()));
         }
-        device.restore(state.device());
+        if ((state.status() & ~ACKNOWLEDGE) == 0) {
+            device.restoreUnused(state.device());
+        } else {
+            device.restore(state.device());
+        }
         for (int i = 0; i < queues.length; i++) {
             queues[i].restore(state.queues()[i]);
         }

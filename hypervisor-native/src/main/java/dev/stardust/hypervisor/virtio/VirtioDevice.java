@@ -109,4 +109,9 @@ public interface VirtioDevice extends AutoCloseable {
     /** Releases the device's resources. The transport calls this after serving has stopped. Idempotent. */
     @Override
     default void close() {}
+
+/** Like {@link #restore}, for a device that no driver had claimed. Internal: not part of the supported API. */
+    default void restoreUnused(byte[] state) {
+        restore(state);
+    }
 }

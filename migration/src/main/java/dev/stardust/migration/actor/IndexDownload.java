@@ -25,9 +25,9 @@ final class IndexDownload {
      *
      * @throws IOException if the download is incomplete
      */
-    static void write(IndexSource target, Index index, Path file) throws IOException {
+    static void write(IndexSource target, Index index, long guestPages, Path file) throws IOException {
         long bytes = index.bytes();
-        if (bytes > KnownPages.MOST_BYTES) {
+        if (bytes > KnownPages.maxBytes(guestPages)) {
             throw new IOException("the target's page index is too large");
         }
         Queue<CompletionStage<byte[]>> coming = new ArrayDeque<>();

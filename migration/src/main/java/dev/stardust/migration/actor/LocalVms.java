@@ -56,7 +56,7 @@ final class LocalVms {
     final VmHost vmHost;
     final Workers workers;
     final ActorRef<HostActor.Command> host;
-    final OfferedIndexes indexes = new OfferedIndexes();
+    final OfferedIndexes indexes;
     boolean encrypts;
     BooleanSupplier takesOver = () -> false;
     BooleanSupplier keepsSuspended = () -> false;
@@ -74,7 +74,8 @@ final class LocalVms {
             String self, Path data, String endpoint, VmHost vmHost, Workers workers, ActorRef<HostActor.Command> host) {
         this.self = self;
         this.aeronFolder = DataLayout.aeron(data);
-        this.endpoint = endpoint;
+        this.indexes = new OfferedIndexes(DataLayout.temporary(data));
+this.endpoint = endpoint;
         this.vmHost = vmHost;
         this.workers = workers;
         this.host = host;

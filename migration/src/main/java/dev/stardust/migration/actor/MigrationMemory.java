@@ -16,8 +16,8 @@ import java.util.function.Predicate;
 final class MigrationMemory {
     private static final int MACHINE_DIVISOR = 16;
 
-    /** Compression buffers, streams, and the index of the target's pages. */
-    private static final long FIXED_BYTES = 80 << 20;
+    /** The buffers of the stages, and the streams. */
+private static final long FIXED_BYTES = 64 << 20;
 
     private final long limitBytes;
     private final Map<String, Long> reserved = new HashMap<>();

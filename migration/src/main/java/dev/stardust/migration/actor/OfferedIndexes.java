@@ -34,7 +34,9 @@ final class OfferedIndexes {
     private static final Logger LOG = LoggerFactory.getLogger(OfferedIndexes.class);
 
     private static final int MAX_INDEXES = 128;
-    private static final long MOST_BYTES = 128 << 20;
+    
+/** Covers 680 GiB of memory. The newest index is kept even if it is larger. */
+private static final long MOST_BYTES = 4L << 30;
 
     /** Ordered oldest first. */
     private final Map<String, CachedIndex> byVm = new LinkedHashMap<>();
@@ -47,12 +49,19 @@ final class OfferedIndexes {
      */
     record Index(String id, long bytes, String key) {}
 
+    private final Path directory;
+
+    /** @param directory on a disk, because an index takes 0.6% of the memory that it covers */
+    OfferedIndexes(Path directory) {
+        this.directory = directory;
+    }
+
     private record CachedIndex(Index index, List<Version> of, FileChannel content) {}
 
     private record Version(Object file, long bytes, FileTime changed) {}
 
     /** Returns the index of these files, and builds it unless the cached index is still current. Blocks. */
-    Index of(String vm, List<Path> files) throws IOException {
+    Index of(String vm, long guestPages, List<Path> files) throws IOException {
         List<Version> versions = versions(files);
         synchronized (this) {
             CachedIndex before = byVm.get(vm);
@@ -60,10 +69,10 @@ final class OfferedIndexes {
                 return before.index();
             }
         }
-        Path file = Files.createTempFile("stardust-pages-", ".index");
+        Path file = Files.createTempFile(Files.createDirectories(directory), "pages-", ".index");
         try {
             KeyedHasher hasher = KeyedHasher.random();
-            KnownPages.write(files, hasher, file);
+            KnownPages.write(files, guestPages, hasher, file);
             if (!versions(files).equals(versions)) {
                 throw new IOException("the cached memory of VM " + vm + " changed while it was being indexed");
             }
@@ -93,10 +102,7 @@ final class OfferedIndexes {
         remove(vm, before);
         byVm.put(vm, made);
         while (byVm.size() > MAX_INDEXES
-                || byVm.values().stream()
-                                .mapToLong(kept -> kept.index().bytes())
-                                .sum()
-                        > MOST_BYTES) {
+                || (byVm.size() > 1 && byVm.values().stream() .mapToLong(kept -> kept.index().bytes()) .sum() > MOST_BYTES)) {
             String oldest = byVm.keySet().iterator().next();
             remove(oldest, byVm.get(oldest));
         }

@@ -1,4 +1,5 @@
 package dev.stardust.migration.actor;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -45,6 +46,9 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     /** Beyond this time, sending the pages is probably faster than waiting. */
     private static final long TIMEOUT_S = 10;
 
+/** A large guest gets more time, as long as that still beats a link of 10 Gbit/s. */
+private static final int MIB_PER_EXTRA_S = 1024;
+
     /**
      * Extra fields in a session's JSON: an {@link Index}, and the {@code inPlace} flag of {@link MigrationOps.Known}.
      */
@@ -73,9 +77,9 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         Path folder = left.desk(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
-                .completeOnTimeout(null, TIMEOUT_S, TimeUnit.SECONDS)
+                .completeOnTimeout(null, timeoutS(vm), TimeUnit.SECONDS)
                 .thenCompose(
-                        borrowed -> withTimeout(vm.name(), folder, NONE, () -> offer(vm, folder, indexes, mayMap)));
+                        borrowed -> withTimeout(vm.name(), timeoutS(vm), folder, NONE, () -> offer(vm, folder, indexes, mayMap)));
     }
 
     /** Target: opens a stream that may refer to pages of these files, and returns its session with the index added. */
@@ -85,7 +89,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
             return open.apply(List.of(), false);
         }
         Path folder = folder(machine);
-        return withTimeout(machine.name(), folder, List.<String>of(), () -> moved(offer, folder))
+        return withTimeout(machine.name(), TIMEOUT_S, folder, List.<String>of(), () -> moved(offer, folder))
                 .thenCompose(files -> open.apply(files, offer.inPlace())
                         .thenApply(session -> files.isEmpty()
                                 ? session
@@ -114,7 +118,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
 
     private Offer offer(ResolvedSpec vm, Path folder, OfferedIndexes indexes, boolean mayMap) throws IOException {
         List<Path> files = left.like(vm, Files.createDirectories(folder));
-        Index index = files.isEmpty() ? null : indexes.of(vm.name(), files);
+        Index index = files.isEmpty() ? null : indexes.of(vm.name(), pages(vm), files);
         if (index == null || index.bytes() == 0) {
             delete(folder);
             return NONE;
@@ -134,7 +138,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                             try {
                                 Path copy = left.file(vm);
                                 if (Files.exists(copy)) {
-                                    indexes.of(vm.name(), List.of(copy));
+                                    indexes.of(vm.name(), pages(vm), List.of(copy));
                                 }
                             } catch (IOException e) {
                                 LOG.info(
@@ -149,17 +153,14 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     /**
      * Source: downloads the index that the session names, and passes it to the worker once that has started sending.
      */
-    CompletionStage<?> send(RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
+    CompletionStage<?> send(ResolvedSpec vm, RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
         JsonNode told = Json.read(session, JsonNode.class);
         if (!told.has(INDEX) && !told.has(IN_RING)) {
             return started;
         }
         Path folder = folder(machine);
         return withTimeout(
-                        machine.name(),
-                        folder,
-                        null,
-                        () -> fetch(told, target, Files.createDirectory(folder).resolve("index")))
+                        machine.name(), timeoutS(vm), folder, null, () -> fetch(told, target, pages(vm), Files.createDirectory(folder).resolve("index")))
                 .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
                         : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(ofOlderWorker -> {
@@ -169,10 +170,10 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 .whenCompleteAsync((done, failure) -> delete(folder), blocking);
     }
 
-    private MigrationOps.Known fetch(JsonNode session, IndexSource target, Path index) throws IOException {
+    private MigrationOps.Known fetch(JsonNode session, IndexSource target, long guestPages, Path index) throws IOException {
         if (session.has(INDEX)) {
             Index told = Json.read(session.get(INDEX).toString(), Index.class);
-            IndexDownload.write(target, told, index);
+            IndexDownload.write(target, told, guestPages, index);
             return new MigrationOps.Known(
                     index.toString(), told.key(), session.path(IN_PLACE).asBoolean());
         }
@@ -185,11 +186,19 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         return new MigrationOps.Known(index.toString());
     }
 
+    private static long pages(ResolvedSpec vm) {
+        return (long) vm.mappedMib() << 20 >> DirtyBitmap.PAGE_SHIFT;
+    }
+
+    private static long timeoutS(ResolvedSpec vm) {
+        return TIMEOUT_S + vm.memoryMib() / MIB_PER_EXTRA_S;
+    }
+
     private interface Work<T> {
         T get() throws IOException;
     }
 
-    private <T> CompletionStage<T> withTimeout(String vm, Path folder, T otherwise, Work<T> work) {
+    private <T> CompletionStage<T> withTimeout(String vm, long timeoutS, Path folder, T otherwise, Work<T> work) {
         CompletableFuture<T> working = CompletableFuture.supplyAsync(
                 () -> {
                     try {
@@ -199,7 +208,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                     }
                 },
                 blocking);
-        return working.copy().orTimeout(TIMEOUT_S, TimeUnit.SECONDS).exceptionally(failure -> {
+        return working.copy().orTimeout(timeoutS, TimeUnit.SECONDS).exceptionally(failure -> {
             logNoReuse(vm, failure);
             var unused = working.whenCompleteAsync((late, failed) -> delete(folder), blocking);
             return otherwise;

@@ -1,4 +1,5 @@
 package dev.stardust.migration.offline;
+import dev.stardust.cluster.stream.BulkIdle;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.volume.DeltaVolume;
@@ -125,10 +126,10 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
             }
             return true;
         };
-        IdleStrategy idle = StreamIdle.alert();
+        BulkIdle idle = BulkIdle.ofStream();
         while (!stream.ended()) {
             checkCancelled();
-            idle.idle(stream.poll(frames, FRAGMENTS_PER_POLL));
+            stream.pollOrSleep(frames, FRAGMENTS_PER_POLL, idle);
         }
         if (!applier.isComplete() || applier.rounds() != offered.size() + 1) {
             throw new IOException("the stream ended after " + applier.rounds() + " of " + offered.size() + " parts");

@@ -5,10 +5,10 @@ import com.github.luben.zstd.ZstdCompressCtx;
 import org.agrona.DirectBuffer;
 
 /** Compresses the data of one page frame at a time with zstd, and holds the result. Not thread-safe. */
-final class FrameCompressor implements AutoCloseable {
+final class FrameCompressor  {
     private final PageFrameFlyweight plain;
     private final PageFrameFlyweight compressed;
-    private final ZstdCompressCtx zstd = new ZstdCompressCtx().setLevel(1);
+    
     private PageFrameFlyweight result;
     private int plainLength;
     private int length;
@@ -18,22 +18,26 @@ final class FrameCompressor implements AutoCloseable {
         compressed = new PageFrameFlyweight((int) Zstd.compressBound(maxFrameBytes));
     }
 
-    /** Copies an uncompressed frame of pages. */
+    static ZstdCompressCtx newContext() {
+return new ZstdCompressCtx().setLevel(1);
+}
+
+/** Copies an uncompressed frame of pages. */
     void load(DirectBuffer frame, int offset, int bytes) {
         plain.buffer().putBytes(0, frame, offset, bytes);
         plainLength = bytes;
+result = plain;
+length = bytes;
     }
 
     /** Compresses the loaded frame. It stays as it is if it would shrink by less than a sixteenth. */
-    void compress() {
+    void compress(ZstdCompressCtx zstd) {
         int entries = plain.entries();
         int offset = plain.dataOffset(entries);
         int raw = plain.dataLength();
         int data = zstd.compressDirectByteBuffer(
                 compressed.bytes(), offset, compressed.bytes().capacity() - offset, plain.bytes(), offset, raw);
         if (data >= raw - raw / 16) {
-            result = plain;
-            length = plainLength;
             return;
         }
         compressed.buffer().putBytes(0, plain.buffer(), 0, offset);
@@ -54,8 +58,5 @@ final class FrameCompressor implements AutoCloseable {
         sink.accept(result.buffer(), 0, length);
     }
 
-    @Override
-    public void close() {
-        zstd.close();
-    }
+    
 }

@@ -32,7 +32,7 @@ import org.agrona.UnsafeApi;
  */
 @RunsIn(BOTH)
 public final class KnownPages implements AutoCloseable {
-    /** The maximum number of entries, which covers 4 GiB. */
+    /** The number of entries that any index may have, which covers 4 GiB. That of a larger guest may have more. */
     public static final int MOST = 1 << 20;
 
     /** The maximum number of files in an index. */
@@ -41,10 +41,13 @@ public final class KnownPages implements AutoCloseable {
     private static final int HASH_BYTES = 16;
     private static final int ENTRY_BYTES = HASH_BYTES + 2 * Integer.BYTES;
 
-    /** The maximum size of an index. */
+    /** The size of an index with {@link #MOST} entries. */
     public static final long MOST_BYTES = (long) MOST * ENTRY_BYTES;
 
-    private static final int BATCH = 64;
+    /** Covers 1 TiB. */
+private static final int MAX_ENTRIES = 1 << 28;
+
+private static final int BATCH = 64;
 
     /** The number of slots probed for a hash. A page that finds no free slot is not indexed, and so is sent in full. */
     private static final int WAYS = 16;
@@ -78,7 +81,7 @@ public final class KnownPages implements AutoCloseable {
     /** Opens an index that {@link #write} created. */
     public static KnownPages open(Path file) throws IOException {
         long bytes = Files.size(file);
-        if (bytes == 0 || bytes > MOST_BYTES || bytes % ENTRY_BYTES != 0) {
+        if (bytes == 0 || bytes > (long) MAX_ENTRIES * ENTRY_BYTES || bytes % ENTRY_BYTES != 0) {
             throw new IOException("invalid page index: its size is " + bytes + " bytes");
         }
         int fd = Libc.open(file.toString(), OpenFlags.READ_ONLY);
@@ -89,12 +92,36 @@ public final class KnownPages implements AutoCloseable {
         }
     }
 
-    /** Writes the index of these files, up to the size limit, and returns the number of entries. */
+    private static int maxEntries(long guestPages) {
+        return (int) Math.min(MAX_ENTRIES, Math.max(MOST, guestPages + 1));
+    }
+
+    /** Returns the size limit of the index for a guest with this many pages. Internal: not part of the supported API. */
+    public static long maxBytes(long guestPages) {
+        return (long) maxEntries(guestPages) * ENTRY_BYTES;
+    }
+
+    /** Returns the most memory that the lookups need. The index itself is a mapped file. */
+    static long memoryBytes(long guestPages) {
+        return 4L * Integer.BYTES * maxEntries(guestPages);
+    }
+
+    /** Whether pages may be missing. An older target stops at {@link #MOST} entries. */
+    boolean mayBeTruncated(long guestPages) {
+        return entries == MOST || entries >= maxEntries(guestPages);
+    }
+
+    /** Writes the index of these files, with at most {@link #MOST} entries, and returns their number. */
     public static int write(List<Path> files, PageHasher hasher, Path index) throws IOException {
+        return write(files, 0, hasher, index);
+    }
+
+    /** The same for a guest with this many pages, all of which the index can hold. Internal: not part of the supported API. */
+    public static int write(List<Path> files, long guestPages, PageHasher hasher, Path index) throws IOException {
         int entries = 0;
         try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(index))) {
             for (int i = 0; i < Math.min(files.size(), MOST_FILES); i++) {
-                entries += write(files.get(i), i + 1, hasher, MOST - entries, out);
+                entries += write(files.get(i), i + 1, hasher, maxEntries(guestPages) - entries, out);
             }
         }
         return entries;

@@ -1,4 +1,8 @@
 package dev.stardust.migration.page;
+import dev.stardust.cluster.background.Background;
+import java.util.ArrayDeque;
+import dev.stardust.cluster.background.Lane;
+import java.util.Queue;
 
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_LINES;
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_ZSTD;
@@ -47,15 +51,19 @@ public final class PageApplier implements AutoCloseable {
     private final long[] diskBlocks;
     private final PageStreamTarget disks;
 
-    private final PageFrameFlyweight frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);
-    private final ByteBuffer inflated = ByteBuffer.allocateDirect(PageFrameFlyweight.MAX_DATA_LENGTH);
-    private final long inflatedAddress = BufferUtil.address(inflated);
+    private final Queue<ReceivedFrame> pending = new ArrayDeque<>();
+    private final Queue<ReceivedFrame> free = new ArrayDeque<>();
     private final ByteBuffer unpacked =
             BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
     private final long unpackedAddress = BufferUtil.address(unpacked);
-    private final ZstdDecompressCtx zstd = new ZstdDecompressCtx();
+    
     private final long[] received = new long[KIND_HOLE + 1];
 
+    /** The frame that is being applied. */
+    private PageFrameFlyweight frame;
+
+    private Lane helpers;
+    private int maxPending;
     private long sequence;
     private int file = -1;
     private DirtyBitmap.RunConsumer written = (first, count) -> {};
@@ -91,6 +99,15 @@ public final class PageApplier implements AutoCloseable {
      */
     public void writesTo(int fd) {
         file = fd;
+    }
+
+    /**
+     * Decompresses frames on this many other threads. A frame of pages is then applied at the latest with the next frame of
+     * another type. Internal: not part of the supported API.
+     */
+    public void decompressOn(int threads) {
+        helpers = threads == 0 ? null : Background.shared().lane("decompress", threads);
+        maxPending = 2 * threads;
     }
 
     /** Sets a listener for each run of pages that is written through the mapping. */
@@ -129,30 +146,34 @@ public final class PageApplier implements AutoCloseable {
             throw new PageFrameException("received a page frame after the end of the stream");
         }
         broken = true;
-        if (length < 0 || length > PageFrameFlyweight.MAX_LENGTH) {
-            throw new PageFrameException("invalid page frame length: " + length + " bytes");
+        ReceivedFrame next = free.isEmpty() ? new ReceivedFrame() : free.remove();
+        pending.add(next);
+        next.load(source, offset, length, sequence++);
+        boolean pages = next.frame.type() == PageFrameFlyweight.TYPE_PAGES;
+        if (pages && helpers != null && next.isCompressed()) {
+            next.inflateOn(helpers);
         }
-        // Copy the frame, so that it cannot change between validation and use.
-        source.getBytes(offset, frame.buffer(), 0, length);
-        frame.check(length, sequence);
+        while (!pending.isEmpty() && (!pages || pending.size() > maxPending || !pending.peek().isBusy())) {
+            apply(pending.peek());
+            free.add(pending.remove());
+        }
+        broken = false;
+    }
+
+    private void apply(ReceivedFrame next) {
+        frame = next.frame;
         switch (frame.type()) {
-            case PageFrameFlyweight.TYPE_PAGES -> applyPages();
+            case PageFrameFlyweight.TYPE_PAGES -> applyPages(next);
             case PageFrameFlyweight.TYPE_ROUND_END -> applyRoundEnd();
             case PageFrameFlyweight.TYPE_STATE -> applyState();
             default -> throw new PageFrameException("page frame has unknown type " + frame.type());
         }
-        sequence++;
-        broken = false;
     }
 
-    private void applyPages() {
+    private void applyPages(ReceivedFrame next) {
         int pieces = checkEntries();
-        long data = frame.address() + frame.dataOffset(frame.entries());
+        long data = next.data();
         int length = frame.rawLength();
-        if ((frame.flags() & FLAG_ZSTD) != 0) {
-            inflate(length);
-            data = inflatedAddress;
-        }
         boolean lines = (frame.flags() & FLAG_LINES) != 0;
         checkPieces(data, length, pieces, lines);
         for (int i = 0; i < frame.entries(); i++) {
@@ -288,19 +309,7 @@ public final class PageApplier implements AutoCloseable {
         }
     }
 
-    private void inflate(int length) {
-        int inflatedLength;
-        try {
-            inflatedLength = zstd.decompressDirectByteBuffer(
-                    inflated, 0, length, frame.bytes(), frame.dataOffset(frame.entries()), frame.dataLength());
-        } catch (ZstdException e) {
-            throw new PageFrameException("page frame data is not valid zstd: " + e.getMessage());
-        }
-        if (inflatedLength != length) {
-            throw new PageFrameException(
-                    "page frame data decompresses to " + inflatedLength + " bytes instead of " + length);
-        }
-    }
+
 
     private void applyRoundEnd() {
         UnsafeBuffer buffer = frame.buffer();
@@ -350,6 +359,7 @@ public final class PageApplier implements AutoCloseable {
 
     @Override
     public void close() {
-        zstd.close();
+        pending.forEach(ReceivedFrame::close);
+free.forEach(ReceivedFrame::close);
     }
 }

@@ -1,4 +1,5 @@
 package dev.stardust.migration.page;
+import com.github.luben.zstd.ZstdCompressCtx;
 
 import static dev.stardust.migration.page.PageFrameFlyweight.ENTRY_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
@@ -64,13 +65,15 @@ public final class PageEncoder implements AutoCloseable {
     private final long stagingAddress;
     private final ByteBuffer hashes;
     private final long hashesAddress;
-    private final int[] stagedNumbers;
+    private PageScanner scanner;
 
     /** The {@link LinePacking#copy} masks of the pages in {@code staging}. */
     private final long[] masks;
 
     /** Null unless the compression is ZSTD. */
     private final FrameCompressor zstd;
+
+private final ZstdCompressCtx zstdContext;
 
     /** Null unless the target accepts differences. */
     private PageDifferences differences;
@@ -87,8 +90,7 @@ public final class PageEncoder implements AutoCloseable {
      */
     private int lookupsToSkip;
 
-    /** The number of pages in {@code staging} that have an entry. */
-    private int decided;
+    
 
     /** The number of pages in {@code staging}. */
     private int staged;
@@ -148,11 +150,18 @@ public final class PageEncoder implements AutoCloseable {
         this.frame = new PageFrameFlyweight(PageFrameFlyweight.MAX_LENGTH);
         this.staging = BufferUtil.allocateDirectAligned(slots * Pages.SIZE, Pages.SIZE);
         this.stagingAddress = BufferUtil.address(staging);
-        this.hashes = BufferUtil.allocateDirectAligned(slots * PageHasher.HASH_BYTES, BitUtil.CACHE_LINE_LENGTH);
+        this.hashes = BufferUtil.allocateDirectAligned(PageHasher.HASH_BYTES, BitUtil.CACHE_LINE_LENGTH);
         this.hashesAddress = BufferUtil.address(hashes);
-        this.stagedNumbers = new int[slots];
+        this.scanner = new PageScanner(memory, base, hasher, 0, new ScannedPages());
         this.masks = new long[slots];
         this.zstd = compression == PageCompression.ZSTD ? new FrameCompressor(MAX_FRAME_BYTES) : null;
+        this.zstdContext = zstd == null ? null : FrameCompressor.newContext();
+    }
+
+    /** Copies and hashes pages on this many other threads. Call it before any page is encoded. Internal: not part of the supported API. */
+    public void scanOn(int threads) {
+        scanner.close();
+        scanner = new PageScanner(memory, base, hasher, threads, new ScannedPages());
     }
 
     /**
@@ -171,14 +180,14 @@ public final class PageEncoder implements AutoCloseable {
         endPages();
     }
 
-    /** Must be called before a page is encoded again, whose entry could otherwise overtake the copy staged now. */
+    /** Reads and encodes the pages that {@link #page} has only noted so far. */
     public void endPages() {
-        decide();
+        scanner.finish();
     }
 
     /** Clears the bits of the pages that the target has. The guest must be paused. */
     public void removeUnchanged(DirtyBitmap pages) {
-        decide();
+        scanner.finish();
         for (long next = pages.nextSet(0); next >= 0; next = pages.nextSet(next + 1)) {
             int number = (int) next;
             long page = memory.page(number);
@@ -193,7 +202,7 @@ public final class PageEncoder implements AutoCloseable {
 
     /** Returns an upper bound of the memory in which an encoder tracks a guest with this many pages. */
     public static long memoryBytes(long pages) {
-        return TargetPages.memoryBytes(pages) + PageDifferences.memoryBytes(pages);
+        return TargetPages.memoryBytes(pages) + PageDifferences.memoryBytes(pages) + KnownPages.memoryBytes(pages);
     }
 
     /** Adds pages that the target already has. From now on they are sent by reference. */
@@ -208,6 +217,7 @@ public final class PageEncoder implements AutoCloseable {
     public void targetKnows(KnownPages pages, PageHasher theirs) {
         known = pages;
         hasher = theirs;
+scanner.use(theirs);
     }
 
     /**
@@ -220,8 +230,8 @@ public final class PageEncoder implements AutoCloseable {
      * @return whether the encoder now makes that assumption
      */
     public boolean targetBeginsAs(KnownPages file, PageHasher theirs, DirtyBitmap touched) {
-        // A full index may be truncated.
-        DirtyBitmap held = base != null || sequence > 0 || file.entries() >= KnownPages.MOST
+        
+        DirtyBitmap held = base != null || sequence > 0 || file.mayBeTruncated(memory.pages())
                 ? null
                 : file.ofOneFile(memory.pages()).orElse(null);
         if (held == null) {
@@ -281,31 +291,8 @@ public final class PageEncoder implements AutoCloseable {
 
     /** Encodes one page. See {@link #endPages}. */
     public void page(int number) {
-        countTaken();
         scanned++;
-        long copy = stagingAddress + (long) staged * Pages.SIZE;
-        long mask = LinePacking.copy(memory.page(number), copy);
-        if (mask == 0) {
-            zero++;
-            if (!target.isZero(number)) {
-                target.setZero(number);
-                zeroTold++;
-                addMarker(KIND_ZERO, number);
-            }
-        } else if (base != null && Pages.equal(copy, base.page(number))) {
-            baseEqual++;
-            if (!target.isBase(number)) {
-                target.setBase(number);
-                baseTold++;
-                addMarker(KIND_BASE, number);
-            }
-        } else {
-            stagedNumbers[staged] = number;
-            masks[staged++] = mask;
-            if (staged == slots) {
-                decide();
-            }
-        }
+        scanner.add(number);
     }
 
     /**
@@ -318,7 +305,7 @@ public final class PageEncoder implements AutoCloseable {
         if (disk < 0 || disk > 255 || block < 0 || block >= 1L << 31) {
             throw new IllegalArgumentException("block " + block + " of disk " + disk + " is out of range");
         }
-        decide();
+        scanner.finish();
         long copy = stagingAddress + (long) staged * Pages.SIZE;
         long mask = LinePacking.copy(address, copy);
         countTaken();
@@ -328,12 +315,9 @@ public final class PageEncoder implements AutoCloseable {
             entry(KIND_BLOCK_AS_PAGE, disk, (int) block, page);
         } else {
             masks[staged++] = mask;
-            decided++;
             entry(KIND_BLOCK, disk, (int) block, 0);
         }
-        if (decided == slots || named >= NAMED_PER_FRAME || entriesRunOut()) {
-            flush();
-        }
+        flushIfFull();
     }
 
     private int findOnTarget(long content) {
@@ -343,33 +327,29 @@ public final class PageEncoder implements AutoCloseable {
 
     /** Encodes blocks of zeros. Only for a target that starts the disk from the source's chunks. */
     public void hole(int disk, long first, int count) {
-        decide();
+        scanner.finish();
         frame.putEntry(entries++, KIND_HOLE, disk, (int) first, count, 0);
         lastKind = KIND_HOLE;
         taken.lazySet(taken.get() + count);
-        if (entriesRunOut()) {
-            flush();
-        }
+        flushIfFull();
     }
 
     /** Makes the target drop its own version of a block. Only for a target that has sent the block's hash. */
     public void revert(int disk, long block) {
-        decide();
+        scanner.finish();
         entry(KIND_REVERT, disk, (int) block, 0);
-        if (entriesRunOut()) {
-            flush();
-        }
+        flushIfFull();
     }
 
     /** Sends the buffered blocks without ending the round. */
     public void flushBlocks() {
-        decide();
+        scanner.finish();
         flush();
     }
 
     /** Sends the paused machine's device state. */
     public void state(byte[] state) {
-        decide();
+        scanner.finish();
         flush();
         int piece = slots * Pages.SIZE - PageFrameFlyweight.STATE_PREFIX_LENGTH;
         for (int offset = 0; offset < state.length; offset += piece) {
@@ -385,7 +365,7 @@ public final class PageEncoder implements AutoCloseable {
 
     /** Sends the buffered pages and the end of the round, and resets the counters. */
     public RoundCounts endRound(int round, boolean last) {
-        decide();
+        scanner.finish();
         flush();
         UnsafeBuffer buffer = frame.buffer();
         buffer.putInt(HEADER_LENGTH, round, LE);
@@ -413,51 +393,58 @@ public final class PageEncoder implements AutoCloseable {
         return counts;
     }
 
-    /** Hashes the staged pages that have no entry yet, drops those that need no bytes and closes the gaps. */
-    private void decide() {
-        int fresh = staged - decided;
-        if (fresh == 0) {
-            return;
+    /** Gives each page an entry, unless the target has it already. */
+    private final class ScannedPages implements PageScanner.Listener {
+        @Override
+        public void zero(int number) {
+            countTaken();
+            zero++;
+            if (!target.isZero(number)) {
+                target.setZero(number);
+                zeroTold++;
+                entry(KIND_ZERO, 0, number, 0);
+                flushIfFull();
+            }
         }
-        hasher.hash(stagingAddress + (long) decided * Pages.SIZE, fresh, hashesAddress);
-        boolean compares = wantsDifferences.getAsBoolean();
-        int kept = decided;
-        for (int i = 0; i < fresh; i++) {
-            int slot = decided + i;
-            int number = stagedNumbers[slot];
-            long hash = hashesAddress + (long) i * PageHasher.HASH_BYTES;
+
+        @Override
+        public void asInBase(int number) {
+            countTaken();
+            baseEqual++;
+            if (!target.isBase(number)) {
+                target.setBase(number);
+                baseTold++;
+                entry(KIND_BASE, 0, number, 0);
+                flushIfFull();
+            }
+        }
+
+        @Override
+        public void data(int number, long copy, long mask, long hash) {
+            countTaken();
             if (target.holds(number, hash)) {
                 unchanged++;
-                continue;
+                return;
             }
+            boolean compares = wantsDifferences.getAsBoolean();
             long before = compares ? differences.onTarget(number) : 0;
             int source = target.find(hash);
             target.setHash(number, hash);
+            int there = source >= 0 ? -1 : findKnown(hash);
             if (source >= 0) {
                 same++;
                 entry(KIND_SAME_AS, 0, number, source);
-                continue;
-            }
-            int there = findKnown(hash);
-            if (there >= 0) {
+            } else if (there >= 0) {
                 same++;
                 entry(KIND_SAME_AS, known.file(there), number, known.page(there));
-                continue;
+            } else {
+                Pages.copy(copy, stagingAddress + (long) staged * Pages.SIZE);
+                masks[staged] = mask;
+                entry(compares && toDifference(staged, number, hash, before) ? KIND_XOR : KIND_DATA, 0, number, 0);
+                staged++;
+                sent++;
             }
-            int kind = compares && toDifference(slot, hash, before) ? KIND_XOR : KIND_DATA;
-            if (kept != slot) {
-                Pages.copy(stagingAddress + (long) slot * Pages.SIZE, stagingAddress + (long) kept * Pages.SIZE);
-                masks[kept] = masks[slot];
-            }
-            kept++;
-            sent++;
-            entry(kind, 0, number, 0);
-        }
-        decided = kept;
-        staged = kept;
-        // Flush when too few slots remain for an efficient batch of hashes.
-        if (decided > slots / 2 || named >= NAMED_PER_FRAME || entriesRunOut()) {
-            flush();
+            flushIfFull();
         }
     }
 
@@ -465,11 +452,11 @@ public final class PageEncoder implements AutoCloseable {
      * Replaces a staged page with its difference to {@code before}, unless that is 0. A difference that saves less than
      * half is not used, because it compresses worse than the page.
      */
-    private boolean toDifference(int slot, long hash, long before) {
+    private boolean toDifference(int slot, int number, long hash, long before) {
         long page = stagingAddress + (long) slot * Pages.SIZE;
         long mask = before == 0 ? -1L : differences.compute(page, before);
         if (!firstRound) {
-            differences.remember(stagedNumbers[slot], page, hash); // Most pages of the first round never change.
+            differences.remember(number, page, hash); // Most pages of the first round never change.
         }
         if (2 * Long.bitCount(mask) > Long.bitCount(masks[slot])) {
             return false;
@@ -487,21 +474,13 @@ public final class PageEncoder implements AutoCloseable {
         return known == null ? -1 : known.find(hash);
     }
 
-    /**
-     * Adds an entry without data. It may overtake the entries of staged pages, because the model of the target is
-     * updated in the same order.
-     */
-    private void addMarker(int kind, int number) {
-        entry(kind, 0, number, 0);
-        if (entriesRunOut()) {
-            decide();
+
+
+    /** Leaves space for one more entry and one more page. */
+    private void flushIfFull() {
+        if (staged == slots || named >= NAMED_PER_FRAME || entries == ENTRIES_PER_FRAME) {
             flush();
         }
-    }
-
-    /** Whether one more entry might leave too few entries for a batch of staged pages. */
-    private boolean entriesRunOut() {
-        return entries >= ENTRIES_PER_FRAME - slots;
     }
 
     private void entry(int kind, int disk, int first, int source) {
@@ -522,13 +501,13 @@ public final class PageEncoder implements AutoCloseable {
         lastNextSource = source + 1;
     }
 
-    /** Sends the pending entries and their data. Every staged page must have its entry. */
+    /** Sends the pending entries and their data. */
     private void flush() {
         if (entries == 0) {
             return;
         }
         int flags = 0;
-        int length = decided * Pages.SIZE;
+        int length = staged * Pages.SIZE;
         long inFrame = frame.address() + frame.dataOffset(entries);
         if (compression != PageCompression.NONE && packedLength() < length - length / 8) {
             flags = PageFrameFlyweight.FLAG_LINES;
@@ -541,18 +520,18 @@ public final class PageEncoder implements AutoCloseable {
             send(frameLength);
         } else {
             zstd.load(frame.buffer(), 0, frameLength);
-            zstd.compress();
+            zstd.compress(zstdContext);
             zstd.sendTo(this::send);
         }
         entries = 0;
         named = 0;
-        decided = 0;
+        
         staged = 0;
     }
 
     private int packedLength() {
         int length = 0;
-        for (int i = 0; i < decided; i++) {
+        for (int i = 0; i < staged; i++) {
             length += LinePacking.length(masks[i]);
         }
         return length;
@@ -560,7 +539,7 @@ public final class PageEncoder implements AutoCloseable {
 
     private int pack(long to) {
         int length = 0;
-        for (int i = 0; i < decided; i++) {
+        for (int i = 0; i < staged; i++) {
             length += LinePacking.pack(stagingAddress + (long) i * Pages.SIZE, masks[i], to + length);
         }
         return length;
@@ -578,12 +557,13 @@ public final class PageEncoder implements AutoCloseable {
 
     @Override
     public void close() {
+        scanner.close();
         target.close();
         if (differences != null) {
             differences.close();
         }
         if (zstd != null) {
-            zstd.close();
+            zstdContext.close();
         }
     }
 }

@@ -1,4 +1,5 @@
 package dev.stardust.migration.stream;
+import dev.stardust.cluster.stream.BulkIdle;
 
 import dev.stardust.cluster.stream.PayloadWriter;
 import dev.stardust.cluster.stream.StreamException;
@@ -12,7 +13,7 @@ import java.util.function.Supplier;
 import org.agrona.concurrent.IdleStrategy;
 
 /**
- * Writes frames to the stream of a migration. One thread writes, and any thread may cancel.
+ * Writes frames to the stream of a migration. Any thread may send or cancel, but the other methods must not overlap a send.
  * Cancellation uses a flag, because an interrupt would close any file that the thread is reading.
  */
 public final class StreamWriter {
@@ -30,7 +31,7 @@ public final class StreamWriter {
     private static final long BURST_NS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final StreamSender sender;
-    private final IdleStrategy idle = StreamIdle.alert();
+    private final BulkIdle idle = BulkIdle.ofStream();
     private volatile boolean cancelled;
 
     private boolean limitsStalls = true;
@@ -92,8 +93,8 @@ public final class StreamWriter {
     /** Waits until the target has connected. */
     public void awaitTarget() {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
-        idle.reset();
-        while (!sender.isConnected()) {
+        idle.alert();
+while (!sender.isConnected()) {
             pause(
                     deadlineNs,
                     Reason.NOT_CONNECTED,
@@ -110,6 +111,7 @@ public final class StreamWriter {
     /** Waits until the target has applied all that was sent. */
     public void awaitTaken() {
         long mark = sender.mark();
+idle.alert();
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
         while (!sender.isTaken(mark)) {
             pause(
@@ -136,17 +138,20 @@ public final class StreamWriter {
     }
 
     /** Sends one frame, and blocks while the link is busy. */
-    public void send(int bytes, PayloadWriter payload) {
+    public synchronized void send(int bytes, PayloadWriter payload) {
         awaitTurn(bytes);
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
-        idle.reset();
-        checkCancelled();
+        if (urgent) {
+idle.alert();
+}
+checkCancelled();
         while (!sender.offer(bytes, payload)) {
             pause(
                     limitsStalls ? deadlineNs : System.nanoTime() + 1_000_000_000,
                     Reason.TIMEOUT,
                     () -> "the target accepted no data on " + sender.session() + " for " + STALL_MS + " ms");
         }
+idle.moved(bytes);
     }
 
     private void pause(long deadlineNs, Reason reason, Supplier<String> message) {

@@ -91,7 +91,8 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                     BaseMemory.map(postCopy ? vm.formerBase() : vm.spec().base(), memory));
             deferred = postCopy ? new DeferredPages(memory.pages()) : null;
             applier = postCopy ? applierOfFile(vm.spec().base(), memory.pages(), base) : applierOfMachine(memory, base);
-            for (String file : asked.known()) {
+            applier.decompressOn(SessionResources.helperThreads());
+for (String file : asked.known()) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
             }
             if (asked.inPlace() && !asked.known().isEmpty()) {
@@ -128,7 +129,11 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         return pages;
     }
 
-    /** Returns the disks that already have blocks, which the source must compare. */
+    int rounds() {
+return applier.rounds();
+}
+
+/** Returns the disks that already have blocks, which the source must compare. */
     List<Integer> hashedDisks() {
         return hashes.disks();
     }

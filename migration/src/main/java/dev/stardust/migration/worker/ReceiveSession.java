@@ -1,4 +1,5 @@
 package dev.stardust.migration.worker;
+import dev.stardust.cluster.stream.BulkIdle;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
@@ -169,12 +170,16 @@ final class ReceiveSession {
     }
 
     private void receive(IncomingGuest guest) throws IOException {
-        IdleStrategy idle = StreamIdle.alert();
+        BulkIdle idle = BulkIdle.ofStream();
         while (!receiver.ended()) {
             if (stopped) {
                 throw new CancellationException("the machine is being destroyed");
             }
-            idle.idle(receiver.poll(guest, FRAGMENTS_PER_POLL));
+            int rounds = guest.rounds();
+            receiver.pollOrSleep(guest, FRAGMENTS_PER_POLL, idle);
+            if (guest.rounds() > rounds) {
+                idle.alert(); // The next round may be the last.
+            }
         }
         guest.complete();
     }

@@ -266,10 +266,11 @@ final class SendSession {
         String formerBase = vm.formerBase();
         BaseMemory base = resources.add(BaseMemory.map(
                 formerBase == null && !vm.spec().wakes() ? vm.spec().base() : formerBase, memory));
-        frames = resources.add(new CompressingSink(out, StreamWriter.FRAME_BYTES));
+        frames = resources.add(new CompressingSink(new StreamOut(link), StreamWriter.FRAME_BYTES));
         encoder = resources.add(new PageEncoder(
                 memory, base.range(), KeyedHasher.random(), PageCompression.LINES, StreamWriter.FRAME_BYTES, frames));
-        if (target.differences()) {
+        encoder.scanOn(SessionResources.helperThreads());
+if (target.differences()) {
             encoder.sendDifferences(frames::isCompressing);
         }
         if (target.blocksAsPages()) {

@@ -26,12 +26,13 @@ final class OfferedIndexesTest {
     @TempDir
     Path folder;
 
-    private final OfferedIndexes indexes = new OfferedIndexes();
+    private OfferedIndexes indexes;
     private final IndexSource target = (id, offset) -> CompletableFuture.completedStage(indexes.piece(id, offset));
     private List<Path> files;
 
     @BeforeEach
     void leave() throws IOException {
+indexes = new OfferedIndexes(folder);
         byte[] memory = new byte[PAGES * 4096];
         new Random(1).nextBytes(memory);
         files = List.of(Files.write(folder.resolve("left"), memory));
@@ -39,26 +40,26 @@ final class OfferedIndexesTest {
 
     private byte[] read(IndexSource from, Index index) throws IOException {
         Path file = Files.createTempDirectory(folder, "read").resolve("index");
-        IndexDownload.write(from, index, file);
+        IndexDownload.write(from, index, PAGES, file);
         return Files.readAllBytes(file);
     }
 
     @Test
     void cachesIndexUntilFileChangesAndDownloadsItWhole() throws IOException {
-        Index first = indexes.of("web", files);
-        assertEquals(first, indexes.of("web", files));
+        Index first = indexes.of("web", PAGES, files);
+        assertEquals(first, indexes.of("web", PAGES, files));
         Path expected = folder.resolve("expected");
         assertEquals(PAGES, KnownPages.write(files, new KeyedHasher(first.key()), expected));
         assertArrayEquals(Files.readAllBytes(expected), read(target, first));
 
         Files.setLastModifiedTime(files.get(0), FileTime.fromMillis(1));
-        assertNotEquals(first.key(), indexes.of("web", files).key());
+        assertNotEquals(first.key(), indexes.of("web", PAGES, files).key());
         assertThrows(IOException.class, () -> read(target, first));
     }
 
     @Test
     void rejectsPartialIndexAndReturnsEmptyForBadRequests() throws IOException {
-        Index index = indexes.of("web", files);
+        Index index = indexes.of("web", PAGES, files);
         assertThrows(
                 IOException.class,
                 () -> read((id, offset) -> (offset == 0 ? target : IndexSource.NONE).piece(id, offset), index));

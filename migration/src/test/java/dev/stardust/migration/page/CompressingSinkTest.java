@@ -1,4 +1,19 @@
 package dev.stardust.migration.page;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.List;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import java.util.stream.IntStream;
+import java.util.concurrent.CountDownLatch;
+import java.util.function.LongSupplier;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Timeout;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,26 +25,43 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.DirectBuffer;
 import org.junit.jupiter.api.Test;
 
+@Timeout(60)
 final class CompressingSinkTest {
-    private static final int PAGES = 2_048;
     private static final int FRAME_BYTES = 120 << 10;
+    private static final int FRAME_PAGES = 29;
+    private static final int PAGES = 70 * FRAME_PAGES;
+    private static final long PLAIN_BYTES = (long) PAGES * Pages.SIZE;
 
     private final TestPages source = new TestPages(PAGES);
     private final TestPages target = new TestPages(PAGES);
     private final PageApplier applier = new PageApplier(target.range, null, new long[0], (disk, block, address) -> {});
-    private final AtomicLong linkNs = new AtomicLong();
+    private final Random random = new Random(1);
+
+    /** Each thread has its own clock, which only the link advances. */
+    private final ThreadLocal<long[]> clock = ThreadLocal.withInitial(() -> new long[1]);
+
+    private final List<Boolean> compressed = new CopyOnWriteArrayList<>();
     private long wireBytes;
 
-    /** Time passes only on this thread's link, so the compressors count as infinitely fast. */
-    private long nowNs(Thread sender) {
-        return Thread.currentThread() == sender ? linkNs.get() : 0;
+    @AfterEach
+    void close() {
+        applier.close();
     }
 
-    /** A link of 10 MB/s. */
     private void carry(DirectBuffer frame, int offset, int length) {
         wireBytes += length;
-        linkNs.addAndGet(100L * length);
+        if (PageFrameFlyweight.typeOf(frame, offset) == PageFrameFlyweight.TYPE_PAGES) {
+            compressed.add(length < FRAME_BYTES / 2);
+        }
         applier.apply(frame, offset, length);
+    }
+
+    private CompressingSink sink(FrameSink link) {
+        return new CompressingSink(link, FRAME_BYTES, 3, () -> clock.get()[0]);
+    }
+
+    private PageEncoder encoder(FrameSink sink) {
+        return new PageEncoder(source.range, null, KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, sink);
     }
 
     private long round(PageEncoder encoder, int number) {
@@ -42,26 +74,80 @@ final class CompressingSinkTest {
         return wireBytes;
     }
 
-    private void fill(Random random, int symbols) {
+    private void fill(int symbols) {
         for (int at = 0; at < source.buffer.capacity(); at++) {
             source.buffer.putByte(at, (byte) (1 + random.nextInt(symbols)));
         }
     }
 
-    @Test
-    void compressesWhatShrinksOnASlowLinkAndKeepsTheOrder() {
-        Thread sender = Thread.currentThread();
-        Random random = new Random(1);
-        long plainBytes = (long) PAGES * Pages.SIZE;
-        try (applier;
-                CompressingSink sink = new CompressingSink(this::carry, FRAME_BYTES, 3, () -> nowNs(sender));
-                PageEncoder encoder = new PageEncoder(
-                        source.range, null, Blake3::hashPages, PageCompression.LINES, FRAME_BYTES, sink)) {
-            fill(random, 4);
-            assertTrue(round(encoder, 1) < plainBytes / 2, "sent " + wireBytes);
+    @ParameterizedTest
+    @ValueSource(ints = {0, 3})
+    void aSlowLinkGetsAllFramesCompressedAndInOrder(int helpers) {
+        applier.decompressOn(helpers);
+        try (CompressingSink sink = sink((frame, offset, length) -> {
+                    clock.get()[0] += 200L * length;
+                    carry(frame, offset, length);
+                });
+                PageEncoder encoder = encoder(sink)) {
+            encoder.scanOn(helpers);
+            fill(4);
+            assertTrue(round(encoder, 1) < PLAIN_BYTES / 2, "sent " + wireBytes);
             assertTrue(sink.isCompressing());
-            fill(random, 255);
-            assertTrue(round(encoder, 2) < plainBytes + plainBytes / 100, "random data does not grow");
+            assertEquals(0, compressed.lastIndexOf(false), "only the first frame has measured the link");
+            fill(255);
+            assertTrue(round(encoder, 2) < PLAIN_BYTES * 1.01, "random data does not grow");
+            assertTrue(round(encoder, 3) < Pages.SIZE, "unchanged pages are not sent");
+        }
+    }
+
+    @Test
+    void aLinkThatKeepsUpGetsNoCompressedFrame() {
+        fill(4);
+        try (CompressingSink sink = sink(this::carry);
+                PageEncoder encoder = encoder((frame, offset, length) -> {
+                    sink.accept(frame, offset, length);
+                    sink.flush();
+                })) {
+            assertTrue(round(encoder, 1) > PLAIN_BYTES);
+            assertFalse(sink.isCompressing());
+        }
+    }
+
+    @Test
+    void onlyFramesFarBehindABusyLinkAreCompressed() {
+        fill(4);
+        CompletableFuture<Void> linkIsFree = new CompletableFuture<>();
+        CountDownLatch compressions = new CountDownLatch(2 * 4); // The clock is read before and after each.
+        LongSupplier counting = () -> {
+            if (Thread.currentThread().getName().equals("compress")) {
+                compressions.countDown();
+            }
+            return 0;
+        };
+        FrameSink link = (frame, offset, length) -> {
+            linkIsFree.join();
+            carry(frame, offset, length);
+        };
+        try (CompressingSink sink = new CompressingSink(link, FRAME_BYTES, 3, counting);
+                PageEncoder encoder = encoder(sink)) {
+            IntStream.range(0, 12 * FRAME_PAGES).forEach(encoder::page);
+            encoder.endPages();
+            assertDoesNotThrow(() -> compressions.await());
+            linkIsFree.complete(null);
+            sink.flush();
+        }
+        assertEquals(List.of(8, 7, 12), List.of(compressed.indexOf(true), compressed.lastIndexOf(false), compressed.size()));
+    }
+
+    @Test
+    void aFailureOfTheLinkReachesTheEncoder() {
+        fill(4);
+        RuntimeException broken = new IllegalStateException("the target went away");
+        try (CompressingSink sink = sink((frame, offset, length) -> {
+                    throw broken;
+                });
+                PageEncoder encoder = encoder(sink)) {
+            assertSame(broken, assertThrows(RuntimeException.class, () -> round(encoder, 1)));
         }
     }
 }

@@ -1,4 +1,7 @@
 package dev.stardust.migration.page;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -157,5 +160,20 @@ final class KnownPagesTest {
     void doesNotStartFromStaleOrOversizedCopy() throws IOException {
         assertNull(sendBack(randomPages(PAGES), 200));
         assertNull(sendBack(randomPages(PAGES + 1), PAGES));
+    }
+
+@Test
+    void theIndexOfALargeGuestCoversAllItsPages() throws IOException {
+        int pages = 6 << 18;
+        ByteBuffer entries = ByteBuffer.allocate(pages * 24).order(ByteOrder.LITTLE_ENDIAN);
+        for (int page = 0; page < pages; page++) {
+            entries.putLong(random.nextLong()).putLong(random.nextLong()).putInt(1).putInt(page);
+        }
+        assertTrue(entries.capacity() <= KnownPages.maxBytes(pages));
+        try (KnownPages known = KnownPages.open(Files.write(folder.resolve("large"), entries.array()))) {
+            assertEquals(pages - 1, known.page(known.find(known.at(pages - 1))));
+            assertFalse(known.mayBeTruncated(pages));
+            assertTrue(known.mayBeTruncated(pages - 1));
+        }
     }
 }

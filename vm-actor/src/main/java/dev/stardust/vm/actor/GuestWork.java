@@ -39,7 +39,7 @@ public final class GuestWork implements AutoCloseable {
     }
 
     GuestWork(Path data, SavedBoots boots, LongSupplier clockMs) {
-        services = new GuestServices(data, vm -> boots.agentResponded(vm), clockMs);
+        services = new GuestServices(data, boots.listener(), clockMs);
     }
 
     /** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */

@@ -103,7 +103,8 @@ public final class HostServices implements SpareMachines.Host {
         moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
         requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
-        drivers = new Drivers(this);
+        boots.useAddresses(requests::firstAddress);
+drivers = new Drivers(this);
     }
 
     void lookedAfterBy(Care rules, Replicas copies) {

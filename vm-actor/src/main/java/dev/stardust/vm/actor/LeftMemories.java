@@ -59,18 +59,14 @@ public final class LeftMemories implements AutoCloseable {
     /** Delays the sync of a cached memory, which would slow down the syncs that finish its migration. */
     private static final long SYNC_AFTER_MS = 500;
 
-    private static final Duration WRITE_LIMIT = Duration.ofMinutes(1);
-
-    /** Size limit, because the host frees the memory only after it is written to the cache. */
-    private static final int LARGEST_MIB = 4096;
-
     /** Copying a larger running VM would take more time than it saves. */
     private static final int LARGEST_RUNNING_MIB = 1024;
 
     /** The cache uses at most one part in this many of the free disk space. */
     private static final int FREE_SPACE_DIVISOR = 10;
 
-    private static final int MAX_SIMILAR = 2;
+    private static final int SLOW_DISK_MIB_PER_S = 32;
+private static final int MAX_SIMILAR = 2;
 
     /** Each copy in the background holds memory that the scheduler counts as free. */
     private static final int MAX_COPIES = 2;
@@ -185,7 +181,7 @@ public final class LeftMemories implements AutoCloseable {
         return host.blocking()
                 .get(() -> Keyring.of(folder).isEmpty()
                         && !hasSecrets(vm)
-                        && vm.memoryMib() <= LARGEST_MIB
+                        
                         && (long) vm.memoryMib() << 20 <= capacity())
                 .thenCompose(fits -> fits ? copy.get().thenAccept(done -> {}) : CompletableFuture.completedStage(null))
                 .exceptionally(failure -> {
@@ -200,7 +196,7 @@ public final class LeftMemories implements AutoCloseable {
 
     private CompletionStage<?> copyInWorker(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
-        return machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
+        return machine.request(BaseExport.OWN, Map.of("folder", written.toString()), Duration.ofMinutes(1).plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S))
                 .thenCompose(done -> host.blocking().run(() -> add(written.resolve(BaseExport.MEMORY), file(vm), vm)));
     }
 
@@ -331,7 +327,7 @@ public final class LeftMemories implements AutoCloseable {
 
     /**
      * Returns the files that probably contain pages of an incoming VM. These are its own cached memory, or else the
-     * memory of similar VMs and a cached boot of its kernel. Blocks.
+     * memory of similar VMs. Blocks.
      *
      * @param links directory for hard links to the files that may be replaced or deleted in the meantime
      */
@@ -344,19 +340,6 @@ public final class LeftMemories implements AutoCloseable {
         for (Path other : filesOfGroup(group(vm))) {
             lent.add(other);
             found.add(Files.createLink(links.resolve("other-" + found.size()), other));
-        }
-        if (SavedState.of(vm).isEmpty() && vm.linux() != null) {
-            // No hard link, because the worker could write through it. A cached boot contains no private data.
-            catalog.now().all(Kind.BOOTS).values().stream()
-                    .map(SnapshotEntry::spec)
-                    .filter(boot -> boot.linux() != null
-                            && boot.linux().kernel().equals(vm.linux().kernel()))
-                    .flatMap(boot -> SavedState.of(boot).stream())
-                    .map(host.services().memories::file)
-                    .filter(file -> file.toFile()
-                            .setLastModified(System.currentTimeMillis())) // Cleanup keeps the most recently used files.
-                    .findFirst()
-                    .ifPresent(found::add);
         }
         return found;
     }

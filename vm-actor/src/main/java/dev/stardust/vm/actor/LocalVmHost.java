@@ -153,7 +153,13 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(newer -> blocking.get(() -> newer.isEmpty()
                         ? hooks.configure(record, null, fresh)
                         : hooks.configure(
-                                record.withSpec(newer.get().onDisksOf(record.spec())), record.spec(), fresh)));
+                                record.withSpec(newer.get().onDisksOf(record.spec())), record.spec(), fresh)))
+.thenCompose(services.boots::afterEqualBoots);
+    }
+
+    @Override
+    public void skipCachedBoot(String vm) {
+        services.boots.skipNext(vm);
     }
 
     @Override

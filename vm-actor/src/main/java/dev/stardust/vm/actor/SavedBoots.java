@@ -1,4 +1,17 @@
 package dev.stardust.vm.actor;
+import java.time.Duration;
+import dev.stardust.cluster.background.Background;
+import java.util.List;
+import dev.stardust.vm.catalog.HostEntry;
+import java.io.IOException;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.KernelCommandLine;
+import dev.stardust.vm.start.BootKey;
+import dev.stardust.vm.guest.GuestAgents;
+import java.util.Set;
+import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.actor.BootPlanner.Keys;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.Catalog;
@@ -17,26 +30,45 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Cached boots: snapshots of Linux guests, taken when the guest agent first responds and before any VM-specific setup.
- * A later VM with the same configuration resumes from the snapshot instead of booting, on any host. This is only an
- * optimization: after any failure the VM boots normally. Thread-safe.
+ * Cached boots: snapshots of Linux guests that later VMs resume from instead of booting, on any host. A <i>kernel boot</i> is
+ * saved before any disk is read, and fits every VM with the same kernel and machine. An <i>image boot</i> is saved with the
+ * root mounted, and fits new VMs of one image. This is only an optimization: after any failure the VM boots normally.
+ * Thread-safe.
  */
 public final class SavedBoots {
     private static final Logger LOG = LoggerFactory.getLogger(SavedBoots.class);
+    private static final Duration PATIENCE = Duration.ofMinutes(1);
 
     private final Catalog catalog;
     private final BootCache cache;
+    private final BootPlanner planner;
     private final boolean used;
 
-    /** The VMs whose boot is to be cached, by name. */
-    private final Map<String, Booting> booting = new ConcurrentHashMap<>();
+    /** The current start of each VM, by name. */
+    private final Map<String, Start> starts = new ConcurrentHashMap<>();
+
+    /** The VMs whose next start must not use a cached boot. */
+    private final Set<String> skipping = ConcurrentHashMap.newKeySet();
+
+    /** The kernel boots that cannot be saved, because their kernel has a built-in disk driver. */
+    private final Set<String> impossible = ConcurrentHashMap.newKeySet();
 
     private BaseSaver saver;
     private Function<String, Optional<RemoteMachine>> machines = vm -> Optional.empty();
-
     private volatile Consumer<HostActor.BackgroundRequest> queues = HostActor.BackgroundRequest::refuse;
+    private volatile Function<ResolvedSpec, String> addresses = vm -> null;
 
-    private record Booting(String key, VmRecord record) {}
+    private static final class Start {
+        final Keys keys;
+        final Set<String> saving = ConcurrentHashMap.newKeySet();
+        volatile VmRecord record;
+        volatile BootPlanner.Plan plan;
+        volatile CompletionStage<Void> kernelSaved = CompletableFuture.completedStage(null);
+
+        Start(Keys keys) {
+            this.keys = keys;
+        }
+    }
 
     /**
      * Opens the cluster's cached boots.
@@ -46,6 +78,7 @@ public final class SavedBoots {
     public SavedBoots(Catalog catalog, boolean used) {
         this.catalog = catalog;
         this.cache = new BootCache(catalog);
+        this.planner = new BootPlanner(key -> cache.find(key).map(SnapshotEntry::spec), PATIENCE);
         this.used = used;
     }
 
@@ -64,58 +97,165 @@ public final class SavedBoots {
         machines = found;
     }
 
+    GuestAgents.BootListener listener() {
+        return new GuestAgents.BootListener() {
+            @Override
+            public CompletionStage<Void> agentResponded(String vm) {
+                return SavedBoots.this.agentResponded(vm);
+            }
+
+            @Override
+            public CompletionStage<String> kernelBooted(ResolvedSpec vm, boolean beforeDisks) {
+                return SavedBoots.this.kernelBooted(vm, beforeDisks);
+            }
+        };
+    }
+
     /** Connects to the operation queues of the host's VMs. */
     void submitTo(Consumer<HostActor.BackgroundRequest> host) {
         queues = host;
     }
 
+    /** Sets the lookup of the IP configuration of a VM's first interface. */
+    void useAddresses(Function<ResolvedSpec, String> lookup) {
+        addresses = lookup;
+    }
+
+    /** Returns whether a VM that is about to boot gets a kernel boot. Internal: not part of the supported API. */
+    public boolean sharesKernel(ResolvedSpec vm) {
+        return used && BootKey.sharesKernel(vm) && catalog.now().allHaveLevel(HostEntry.BOOT_LEVEL);
+    }
+
     /**
-     * Returns the record to start the VM with, which resumes from a cached boot if one matches.
+     * Returns the record to start the VM with, which resumes from a cached boot if one matches. Internal: not part of the
+     * supported API.
      *
-     * <p>Internal: not part of the supported API.
-     *
-     * @param like the VM's boot key; empty if its boot cannot be shared
+     * @param fresh whether the VM's disks are still as its spec names them
      */
-    public VmRecord begin(Optional<String> like, VmRecord cold) {
-        Optional<String> key = like.filter(known -> used && BootCache.mayShareBoot(catalog.now(), cold.name()));
-        booting.remove(cold.name()); // Drop any entry from an earlier start.
-        Optional<SnapshotEntry> known = key.flatMap(cache::find);
-        if (known.isPresent()) {
-            LOG.info("VM {} resumes from a cached boot", cold.name());
-            return cold.withSpec(cold.spec().booted(key.get(), known.get().spec()));
+    public VmRecord begin(VmRecord cold, boolean fresh, HypervisorChoice hypervisors) throws IOException {
+        boolean skips = skipping.remove(cold.name());
+        gone(cold.name());
+        Keys keys = Keys.NONE;
+        if (used && !skips && catalog.now().keepsMemory().isEmpty()) {
+            ResolvedSpec spec = cold.spec();
+            String kernel = sharesKernel(spec) ? BootKey.ofKernel(spec, hypervisors.machine(spec)) : null;
+            keys = new Keys(
+                    fresh && BootCache.mayShareBoot(catalog.now(), cold.name()) ? BootKey.of(spec, hypervisors).orElse(null) : null,
+                    kernel == null || impossible.contains(kernel) ? null : kernel);
         }
-        key.ifPresent(first -> booting.put(cold.name(), new Booting(first, cold)));
-        return cold;
+        Start start = new Start(keys);
+        starts.put(cold.name(), start);
+        return plan(start, cold);
+    }
+
+    private VmRecord plan(Start start, VmRecord cold) {
+        start.plan = planner.plan(cold.name(), start.keys);
+        start.record = cold;
+        if (start.plan instanceof BootPlanner.Resume boot) {
+            LOG.info("VM {} resumes from a cached boot of its {}", cold.name(), boot.key().equals(start.keys.image()) ? "image" : "kernel");
+            start.record = cold.withSpec(cold.spec().booted(boot.key(), boot.saved()));
+        }
+        return start.record;
+    }
+
+    /** Completes with the record to start the VM with, after the boot of an equal VM if {@link #begin} has found one. */
+    CompletionStage<VmRecord> afterEqualBoots(VmRecord vm) {
+        Start start = starts.get(vm.name());
+        if (start == null || !(start.plan instanceof BootPlanner.Await wait)) {
+            return CompletableFuture.completedStage(vm);
+        }
+        LOG.info("VM {} waits for the boot of an equal VM", vm.name());
+        return wait.boot()
+                .thenComposeAsync(over -> starts.get(vm.name()) == start ? afterEqualBoots(plan(start, vm)) : CompletableFuture.completedStage(vm), Background.shared().executor("cached-boot"));
+    }
+
+    /** Makes the VM's next start a cold boot. */
+    void skipNext(String vm) {
+        skipping.add(vm);
+    }
+
+    /** Returns whether the guest must wait before it reads a disk, so as to be saved. Internal: not part of the supported API. */
+    public boolean savesKernel(String vm) {
+        Start start = starts.get(vm);
+        return start != null && planner.saves(vm, start.keys.kernel());
+    }
+
+    /** Notes a VM that has arrived, or has kept running while its node was down. Internal: not part of the supported API. */
+    public void adopt(ResolvedSpec vm) {
+        if (vm.isBooted() && !StartSource.of(vm).mountsDisks()) {
+            planner.runsFrom(vm.name(), vm.memory());
+        }
+    }
+
+    /** Forgets a VM that no longer runs on this host. Internal: not part of the supported API. */
+    public void gone(String vm) {
+        Start start = starts.remove(vm);
+        planner.forget(vm, start == null ? Keys.NONE : start.keys);
     }
 
     /**
-     * Forgets a VM that has left this host, so that a new VM with its name is not mistaken for it.
+     * Caches the kernel boot, if needed, when a guest waits for its options. Completes with those options.
      *
-     * <p>Internal: not part of the supported API.
+     * @param beforeDisks whether the guest has not read any disk
      */
-    public void gone(String vm) {
-        booting.remove(vm);
+    CompletionStage<String> kernelBooted(ResolvedSpec vm, boolean beforeDisks) {
+        Start start = starts.get(vm.name());
+        CompletableFuture<Void> resumed = new CompletableFuture<>();
+        if (start != null && savesKernel(vm.name()) && beforeDisks) {
+            ResolvedSpec spec = start.record.spec();
+            ResolvedSpec withoutDisks = spec.withSystem(List.of(), spec.linux(), null).withVolumes(List.of());
+            start.kernelSaved = save(start, start.keys.kernel(), withoutDisks, resumed)
+                    .thenCompose(saved -> saver == null ? CompletableFuture.completedStage(null) : saver.finished(vm.name()));
+        } else {
+            if (start != null && savesKernel(vm.name())) {
+                impossible.add(start.keys.kernel());
+                planner.release(vm.name(), start.keys.kernel());
+            }
+            resumed.complete(null);
+        }
+        return resumed.thenApply(running -> KernelCommandLine.agentOptions(vm, addresses.apply(vm)));
     }
 
-    /** Caches the boot, if needed, when a guest agent first responds. Completes when the guest may be set up. */
+    /** Caches the image boot, if needed, when the root is mounted. Completes when the guest may be set up. */
     CompletionStage<Void> agentResponded(String vm) {
-        Booting first = booting.remove(vm);
-        Optional<RemoteMachine> machine = first == null || saver == null ? Optional.empty() : machines.apply(vm);
-        if (machine.isEmpty() || cache.find(first.key()).isPresent()) {
+        Start start = starts.get(vm);
+        if (start != null && start.saving.isEmpty()) {
+            planner.release(vm, start.keys.kernel()); // The user's kernel arguments may have skipped the wait.
+        }
+        if (start == null || !planner.saves(vm, start.keys.image())) {
             return CompletableFuture.completedFuture(null);
         }
-        CompletableFuture<Void> goesOn = new CompletableFuture<>();
-        catalog.holding(() -> save(first.record(), machine.get(), goesOn).thenCompose(saved -> add(first.key(), saved)))
-                .whenComplete((done, failure) -> {
-                    goesOn.complete(null);
-                    if (failure != null) {
-                        LOG.info("cannot cache the boot of VM {}: {}", vm, Causes.text(failure));
-                    }
-                });
-        return goesOn;
+        CompletableFuture<Void> resumed = new CompletableFuture<>();
+        // A VM has one snapshot at a time.
+        start.kernelSaved.whenComplete((done, failure) -> save(start, start.keys.image(), start.record.spec(), resumed));
+        return resumed;
     }
 
-    private CompletionStage<BaseSaver.Saved> save(VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
+    /**
+     * Saves a boot at most once, because the guest is unique afterwards. Never fails.
+     *
+     * @param resumed completed when the guest runs again
+     */
+    private CompletionStage<Void> save(Start start, String key, ResolvedSpec spec, CompletableFuture<Void> resumed) {
+        String vm = spec.name();
+        if (!start.saving.add(key)) {
+            return start.kernelSaved.whenComplete((done, failure) -> resumed.complete(null));
+        }
+        Optional<RemoteMachine> machine = saver == null || cache.find(key).isPresent() ? Optional.empty() : machines.apply(vm);
+        CompletionStage<Void> added = machine.isEmpty()
+                ? CompletableFuture.completedStage(null)
+                : catalog.holding(() -> snapshot(start.record.withSpec(spec), machine.get(), resumed).thenCompose(saved -> add(key, saved)));
+        return added.handle((done, failure) -> {
+            resumed.complete(null);
+            planner.release(vm, key);
+            if (failure != null) {
+                LOG.info("cannot cache the boot of VM {}: {}", vm, Causes.text(failure));
+            }
+            return null;
+        });
+    }
+
+    private CompletionStage<BaseSaver.Saved> snapshot(VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
         CompletableFuture<BaseSaver.Saved> saved = new CompletableFuture<>();
         BaseSaver.Moment hooks = BaseSaver.Moment.now(() -> resumed.complete(null));
         queues.accept(new HostActor.SaveBoot(

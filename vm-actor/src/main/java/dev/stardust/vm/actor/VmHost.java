@@ -136,4 +136,7 @@ public interface VmHost {
     default String cpuFeatures(ResolvedSpec spec) {
         return spec.cpus().features();
     }
+
+/** Makes the VM's next start boot its kernel. Internal: not part of the supported API. */
+    default void skipCachedBoot(String vm) {}
 }

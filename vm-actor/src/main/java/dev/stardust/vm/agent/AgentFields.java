@@ -48,6 +48,7 @@ final class AgentFields {
     static final int LINK = 67;
     static final int SAME = 68;
     static final int PARKS = 69;
+    static final int WAITS = 70;
 
     private static final int HEADER_BYTES = 6;
 

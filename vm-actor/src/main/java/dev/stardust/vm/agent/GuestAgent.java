@@ -43,6 +43,8 @@ public final class GuestAgent implements AutoCloseable {
     private static final int SET_MACS = 15;
     private static final int MOUNT_PERSISTENT = 16;
     private static final int MOUNT_SHARED = 32;
+    private static final int BOOT = 33;
+    private static final int WAITS_BEFORE_DISKS = 2;
 
     /** Long enough for the file server to fail over. */
     private static final long SERVER_WAIT_NS = TimeUnit.MINUTES.toNanos(4);
@@ -51,10 +53,12 @@ public final class GuestAgent implements AutoCloseable {
 
     private final AgentConnection connection;
     private final boolean parks;
+    private final long waits;
 
-    private GuestAgent(AgentConnection connection, boolean parks) {
+    private GuestAgent(AgentConnection connection, List<AgentFields.Field> hello) {
         this.connection = connection;
-        this.parks = parks;
+        this.parks = AgentFields.number(hello, AgentFields.PARKS, 0) == 1;
+this.waits = AgentFields.number(hello, AgentFields.WAITS, 0);
     }
 
     /**
@@ -68,7 +72,7 @@ public final class GuestAgent implements AutoCloseable {
         connection.start("agent-" + name);
         return Handshake.greet(connection)
                 .orTimeout(timeoutMs, TimeUnit.MILLISECONDS)
-                .thenApply(reply -> new GuestAgent(connection, AgentFields.number(reply, AgentFields.PARKS, 0) == 1))
+                .thenApply(reply -> new GuestAgent(connection, reply))
                 .whenComplete((agent, failure) -> {
                     if (failure != null) {
                         connection.close();
@@ -84,6 +88,25 @@ public final class GuestAgent implements AutoCloseable {
         long errno = AgentFields.number(fields, AgentFields.ERRNO, 0);
         return new AgentException(
                 reason.isEmpty() ? text : text + ": " + reason, errno < 0 || errno > Short.MAX_VALUE ? 0 : (int) errno);
+    }
+
+    /** Whether the guest has not mounted its root, and waits for {@link #boot}. Internal: not part of the supported API. */
+    public boolean awaitsBoot() {
+        return waits != 0;
+    }
+
+    /** Whether the guest waits, and has not read any disk. Internal: not part of the supported API. */
+    public boolean isBeforeDisks() {
+        return waits == WAITS_BEFORE_DISKS;
+    }
+
+    /**
+     * Lets a waiting guest mount its root. Further requests need a new connection. Internal: not part of the supported API.
+     *
+     * @param options the agent's options, as on a kernel command line
+     */
+    public CompletionStage<Void> boot(String options, byte[] seed) {
+        return done(BOOT, new AgentFields().add(AgentFields.TEXT, options).add(AgentFields.BYTES, seed));
     }
 
     /** Starts a command; the stage completes when it runs. */

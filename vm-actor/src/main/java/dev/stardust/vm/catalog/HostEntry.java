@@ -117,6 +117,9 @@ public record HostEntry(
     /** Adds shared volumes, scheduled jobs, and revisions that keep their images. Internal: not part of the supported API. */
     public static final int SERVICES_LEVEL = 22;
 
+    /** Adds cached kernel boots, and DAX windows that are larger than their layers. Internal: not part of the supported API. */
+    public static final int BOOT_LEVEL = 23;
+
     /** The most volumes and host directories of a VM below {@link #SERVICES_LEVEL}. */
     private static final int FORMER_MOUNTS = 8;
 
@@ -124,7 +127,7 @@ public record HostEntry(
     public static final int FORMER_VOLUME_MIB = 256 << 10;
 
     /** The feature level of this version. */
-    public static final int LEVEL = SERVICES_LEVEL;
+    public static final int LEVEL = BOOT_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

@@ -85,9 +85,9 @@ final class SpecRestore {
     }
 
     static ResolvedSpec fromCachedBoot(ResolvedSpec vm, String key, ResolvedSpec booted) {
-        List<ResolvedSpec.Disk> disks = new ArrayList<>();
-        for (ResolvedSpec.Disk disk : vm.disks()) {
-            disks.add(disk.startingAs(booted.disks().get(disks.size()).manifest()));
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(vm.disks());
+        for (int i = 0; i < booted.disks().size(); i++) { // A kernel boot has none.
+            disks.set(i, disks.get(i).startingAs(booted.disks().get(i).manifest()));
         }
         SavedState state = new SavedState(booted.memory(), booted.state());
         return restoring(vm, disks, new StartSource.Restore(state, StartSource.Origin.CACHED_BOOT, key))

@@ -8,6 +8,9 @@ import java.util.Optional;
  * <p>Internal: not part of the supported API.
  */
 public sealed interface StartSource {
+    /** Starts the key of a cached boot that was saved before any disk was read. */
+    String KERNEL_BOOT_PREFIX = "kernel-";
+
     /** The machine boots its kernel or BIOS. */
     record ColdBoot() implements StartSource {}
 
@@ -41,6 +44,11 @@ public sealed interface StartSource {
         /** Returns whether the saved state only replaces a boot, so that the VM loses nothing by booting instead. */
         public boolean isCachedBoot() {
             return origin == Origin.CACHED_BOOT;
+        }
+
+        @Override
+        public boolean mountsDisks() {
+            return isCachedBoot() && name.startsWith(KERNEL_BOOT_PREFIX);
         }
     }
 
@@ -88,5 +96,10 @@ public sealed interface StartSource {
     /** Returns whether the machine boots, instead of receiving a state. */
     default boolean isColdBoot() {
         return this instanceof ColdBoot;
+    }
+
+    /** Returns whether the guest has yet to read its disks, so that they may have any size and content. */
+    default boolean mountsDisks() {
+        return isColdBoot();
     }
 }

@@ -42,6 +42,9 @@ public final class BaseExport {
     /** The argument that makes {@link #MOMENT} skip the vCPU and device state. Older workers ignore it. */
     public static final String NO_STATE = "noState";
 
+    /** The argument that makes {@link #OP} leave the disks alone. */
+    public static final String NO_DISKS = "noDisks";
+
     /** The argument of {@link #AHEAD} that names the export, and makes the worker track the changes after it. */
     public static final String ID = "id";
 

@@ -31,6 +31,11 @@ public record DaxWindow(long guestAddress, long sizeBytes, List<Part> parts, Str
         return vm.resolve("window");
     }
 
+    /** Returns the end of the last part. The rest of the window does not show the disk. */
+    public long layersEnd() {
+        return parts.stream().mapToLong(part -> part.offset + part.sizeBytes).max().orElse(0);
+    }
+
     public boolean loadsLazily() {
         return here != null;
     }

@@ -43,7 +43,7 @@ final class Guest {
         this.spec = spec;
         this.network = network;
         this.supervisor = new AgentSupervisor(
-                !StartSource.of(spec).isColdBoot(),
+                !StartSource.of(spec).mountsDisks(),
                 GuestConfiguration.needsPreparation(spec),
                 workload != null && !workload.command().isEmpty(),
                 workload == null ? null : workload.health());

@@ -55,6 +55,11 @@ public final class GuestAgents {
     public interface BootListener {
         /** Called when the agent of a booted guest first responds. The guest's setup waits for the returned stage. */
         CompletionStage<Void> agentResponded(String vm);
+
+        /** Called when a guest waits before it mounts its root. Completes with the options for its agent. */
+        default CompletionStage<String> kernelBooted(ResolvedSpec vm, boolean beforeDisks) {
+            return CompletableFuture.failedStage(new IOException("this node cannot continue the boot of VM " + vm.name()));
+        }
     }
 
     private final Path vmsDir;
@@ -361,7 +366,8 @@ public final class GuestAgents {
             perform(guest, guest.supervisor.absent());
             return;
         }
-        CompletionStage<GuestAgent> connected = AgentConnector.connect(folder, guest.vm, threads);
+        CompletionStage<GuestAgent> connected = AgentConnector.connect(folder, guest.vm, threads)
+                .thenComposeAsync(agent -> agent.awaitsBoot() ? continueBoot(guest, agent, folder) : CompletableFuture.completedStage(agent), loop);
         connected.thenAccept(agent -> loop.execute(() -> {
             if (guests.get(guest.vm) != guest) {
                 agent.close();
@@ -371,6 +377,15 @@ public final class GuestAgents {
                 guest,
                 connected,
                 (agent, failure) -> failure == null ? onConnected(guest, agent) : onConnectFailed(guest, failure));
+    }
+
+    /** Nothing else gets the connection of a waiting guest, because a request would become part of its cached boot. */
+    private CompletionStage<GuestAgent> continueBoot(Guest guest, GuestAgent waiting, Path folder) {
+        GuestAddresses network = guest.network;
+        return boots.kernelBooted(guest.spec, waiting.isBeforeDisks())
+                .thenCompose(options -> GuestConfiguration.boot(waiting, guest.vm, options, network))
+                .whenComplete((done, failure) -> waiting.close())
+                .thenCompose(done -> AgentConnector.connect(folder, guest.vm, threads));
     }
 
     private List<AgentSupervisor.Step> onConnected(Guest guest, GuestAgent agent) {

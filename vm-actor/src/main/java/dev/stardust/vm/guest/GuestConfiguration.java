@@ -42,8 +42,7 @@ final class GuestConfiguration {
      */
     static void identify(
             GuestAgent agent, String vm, ResolvedSpec spec, StartSource.Restore source, GuestAddresses network) {
-        byte[] seed = new byte[SEED_BYTES];
-        new SecureRandom().nextBytes(seed);
+        byte[] seed = newSeed();
         CompletionStage<Void> identified = source.origin() == StartSource.Origin.SAME_VM
                 ? withAddresses(
                         agent.stir(seed), agent, spec.clusterInterface().isPresent() ? network : GuestAddresses.NONE)
@@ -54,6 +53,23 @@ final class GuestConfiguration {
                 LOG.warn("cannot give the cloned VM {} its own identity: {}", vm, Causes.text(failure));
             }
         });
+    }
+
+    static byte[] newSeed() {
+        byte[] seed = new byte[SEED_BYTES];
+        new SecureRandom().nextBytes(seed);
+        return seed;
+    }
+
+    /** Makes a guest that waits before its disks this VM. The clock comes first, because a mount writes timestamps. */
+    static CompletionStage<Void> boot(GuestAgent agent, String vm, String options, GuestAddresses network) {
+        setTime(agent, vm);
+        agent.setMacs(network.macs()).whenComplete((done, failure) -> {
+            if (failure != null) {
+                LOG.warn("cannot set the MAC addresses of VM {}: {}", vm, Causes.text(failure));
+            }
+        });
+        return agent.boot(options, newSeed());
     }
 
     private static String machineId(String vm, ResolvedSpec spec, SavedState saved) {

@@ -20,7 +20,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class GuestWarmUp {
     private static final long LIMIT_S = 20;
-    private static final int SEED_BYTES = 64;
+    
 
     /** A no-op that exercises the code for starting a program from disk. An image may have no shell. */
     private static final GuestCommand NOTHING = GuestCommand.of("/bin/sh", "-c", ":");
@@ -33,8 +33,7 @@ public final class GuestWarmUp {
         String id = UUID.randomUUID().toString().replace("-", "");
         List<String> macs =
                 GuestAddresses.NONE.withUserNetworks(spec.withId(id)).macs();
-        byte[] seed = new byte[SEED_BYTES];
-        new SecureRandom().nextBytes(seed);
+        byte[] seed = GuestConfiguration.newSeed();
         return AgentConnector.connect(folder, name, threads).thenCompose(agent -> agent.newIdentity(id, name, seed)
                 .thenCompose(named -> agent.setMacs(macs))
                 .thenCompose(addressed -> agent.setTime(Instant.now()))

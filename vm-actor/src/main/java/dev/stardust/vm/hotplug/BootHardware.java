@@ -106,7 +106,7 @@ public final class BootHardware {
     }
 
     /** Returns the serial numbers of a VM's disks and volumes, in order. */
-    static List<String> serials(ResolvedSpec spec) {
+    public static List<String> serials(ResolvedSpec spec) {
         return Stream.concat(
                         IntStream.range(0, spec.disks().size()).mapToObj(Shape::disk),
                         spec.extras().volumes().stream().map(VolumeMount::serial))

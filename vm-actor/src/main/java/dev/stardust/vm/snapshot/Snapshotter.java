@@ -106,7 +106,7 @@ public final class Snapshotter {
         CompletionStage<Export> export = run.held
                 .thenCompose(held -> trigger.await(vm.name(), machine, hooks))
                 .thenCompose(ready -> host.memoryComplete(vm))
-                .thenCompose(complete -> FrozenDisks.prepare(machine))
+                .thenCompose(complete -> hasDisks(vm) ? FrozenDisks.prepare(machine).thenAccept(prepared -> {}) : CompletableFuture.completedStage(null))
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
                 .thenCompose(flushed -> parent)
@@ -130,6 +130,11 @@ public final class Snapshotter {
                         },
                         blocking);
         return saved;
+    }
+
+    /** The spec of a kernel boot omits the disks that its machine has. */
+    private static boolean hasDisks(ResolvedSpec vm) {
+        return !vm.disks().isEmpty() || !vm.extras().volumes().isEmpty();
     }
 
     private Run begin(ResolvedSpec vm) {
@@ -249,8 +254,7 @@ public final class Snapshotter {
                         machine,
                         folder,
                         DataLayout.segments(data),
-                        options,
-                        vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
+                        options, hasDisks(vm), vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
                         exportTimeout(vm))
                 .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {
                     if (failure != null) {

@@ -1,4 +1,6 @@
 package dev.stardust.vm.start;
+import java.util.HashMap;
+import dev.stardust.vm.catalog.StartSource;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Change;
@@ -27,7 +29,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class BootCache {
     private static final Logger LOG = LoggerFactory.getLogger(BootCache.class);
-    private static final int MAX_ENTRIES = 64;
+    /** The limit for kernel boots, and separately for image boots. */
+private static final int MAX_ENTRIES = 64;
 
     private final Catalog catalog;
 
@@ -81,12 +84,17 @@ public final class BootCache {
         return catalog.change("saving a cached boot", picture -> {
             StoredState.requireReadable(shared.state(), picture);
             List<Op> then = new ArrayList<>(List.of(Kind.BOOTS.put(key, entry)));
-            Map<String, SnapshotEntry> all = picture.all(Kind.BOOTS);
+            Map<String, SnapshotEntry> all = new HashMap<>(picture.all(Kind.BOOTS));
+            all.keySet().removeIf(other -> other.equals(key) || isOfKernel(other) != isOfKernel(key));
             all.entrySet().stream()
                     .sorted(Comparator.comparing(boot -> boot.getValue().made()))
                     .limit(Math.max(0, all.size() + 1 - MAX_ENTRIES))
                     .forEach(old -> then.add(Kind.BOOTS.delete(old.getKey())));
             return new Change<>(List.of(picture.unchanged(Kind.BOOTS, key)), then, null);
         });
+    }
+
+private static boolean isOfKernel(String key) {
+        return key.startsWith(StartSource.KERNEL_BOOT_PREFIX);
     }
 }

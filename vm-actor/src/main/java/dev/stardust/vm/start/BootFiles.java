@@ -1,4 +1,5 @@
 package dev.stardust.vm.start;
+import java.util.function.Supplier;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestFiles;
@@ -63,12 +64,12 @@ final class BootFiles {
      * Prepares the boot files of a VM. Call {@link #release} afterwards, even if this fails.
      *
      * @param folder the VM's directory, which receives the files that are not shared, unless the host is encrypted
-     * @param address the address of the guest's first interface, in the guest agent's format
+     * @param commandLine returns the kernel command line, if the VM boots Linux from an image
      */
-    Boot prepare(ResolvedSpec spec, Path folder, String address) throws IOException {
+    Boot prepare(ResolvedSpec spec, Path folder, Supplier<String> commandLine) throws IOException {
         Boot boot = spec.boot();
         if (spec.linux() != null) {
-            return linux(spec, address);
+            return linux(spec, commandLine.get());
         }
         if (boot.protocol() == BootSpec.Protocol.BIOS) {
             return boot.withFiles(copied("BIOS", SEABIOS, folder), null);
@@ -114,19 +115,18 @@ final class BootFiles {
     }
 
     /** Boots the kernel of the VM's image. All VMs of the image share these files. */
-    private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
+    private synchronized Boot linux(ResolvedSpec spec, String commandLine) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
         boolean needsPmem = spec.extras().persistentMemory() != null || DaxWindows.sizeBytes(spec) > 0;
-        NfsRole nfs =
-                spec.extras().fileServer() ? NfsRole.SERVER : spec.extras().usesNfs() ? NfsRole.CLIENT : NfsRole.NONE;
-        Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, nfs, spec.hasSecureBoot());
+        
+        Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, LinuxFiles.nfsRole(spec), spec.hasSecureBoot());
         if (inMemory) {
             inUse.put(spec.name(), List.of(kernel, initrd));
             linuxFiles.evict(
                     CACHED_FILES, inUse.values().stream().flatMap(List::stream).toList());
         }
         requireMemory(spec, Files.size(kernel), Files.size(initrd));
-        return Boot.of(kernel.toString(), KernelCommandLine.of(spec, address))
+        return Boot.of(kernel.toString(), commandLine)
                 .withFiles(kernel.toString(), initrd.toString());
     }
 

@@ -1,4 +1,11 @@
 package dev.stardust.vm.start;
+import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.hotplug.BootHardware;
+import java.util.TreeMap;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.hypervisor.machine.MachineLayout;
+import java.util.Map;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -17,8 +24,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Computes the cache key of a cached boot: a hash of everything that a Linux guest sees until its guest agent first
- * responds. VMs with the same key can resume from the same cached boot.
+ * Computes the cache keys of cached boots. A key is a hash of everything that a Linux guest has seen when it is saved.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -38,28 +44,69 @@ public final class BootKey {
             String initrd,
             String words,
             List<String> disks,
-            List<Integer> networks,
-            Object devices) {}
+            List<?> networks,
+            Object devices) {
+        String hash() {
+            return Blake3.hash(Json.write(this).getBytes(StandardCharsets.UTF_8)).hex();
+        }
+    }
+
+    /** Returns whether the VM's settings allow any cached boot. */
+    private static boolean isCacheable(ResolvedSpec spec) {
+        return StartSource.of(spec).isColdBoot()
+                && HostSystem.IS_LINUX
+                && spec.linux() != null
+                && spec.linux().initrd() == null
+                && spec.hypervisor().driver().has(Capability.SAVE_MEMORY)
+                && FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
+                && spec.extras().folders().isEmpty()
+                && spec.extras().persistentMemory() == null
+                && spec.extras().cd() == null;
+    }
+
+    /** Returns whether the VM may share a kernel boot, and thus its kernel's address layout, with VMs of other images. */
+    public static boolean sharesKernel(ResolvedSpec spec) {
+        return isCacheable(spec) && !spec.strict();
+    }
+
+    /** Returns the key of the boot that is saved before any disk is read. The VM must {@link #sharesKernel share it}. */
+    public static String ofKernel(ResolvedSpec spec, String machine) throws IOException {
+        Extras extras = spec.extras();
+        List<String> serials = BootHardware.serials(spec);
+        Map<String, Integer> slots = new TreeMap<>();
+        Hardware hardware = extras.hardware();
+        if (hardware != null) {
+            // The serial number of a volume follows from its name, which the guest has not read yet.
+            MachineLayout layout = hardware.layout();
+            layout.slots().forEach((device, slot) -> slots.put(serials.contains(device) ? Shape.disk(serials.indexOf(device)) : device, slot));
+            hardware = hardware.withLayout(new MachineLayout(layout.maxCpus(), layout.cpus(), layout.headroomMib(), layout.addedMib(), slots));
+        }
+        Input seen = new Input(
+                VERSION,
+                machine,
+                spec.memoryMib(),
+                spec.cpus(),
+                spec.linux().kernel().manifest(),
+                LinuxFiles.initrdName(spec.linux()) + " " + LinuxFiles.nfsRole(spec),
+                KernelCommandLine.waiting(spec),
+                List.of(Integer.toString(serials.size())),
+                // QEMU's device has other features on a tap than on its user network.
+                spec.networks().stream().map(nic -> nic.mtu() + (nic.usesNat() ? " nat" : " tap")).toList(),
+                Extras.builder().devices(extras.devices()).shape(extras.shape()).hardware(hardware).build());
+        return StartSource.KERNEL_BOOT_PREFIX + seen.hash();
+    }
 
     /**
-     * Returns the VM's key, or empty if its boot cannot be shared, for example because it has volumes or a fixed
-     * address.
+     * Returns the key of the boot that is saved with the root mounted. Empty if that boot cannot be shared, for example
+     * because the VM has volumes or a fixed address.
      */
     public static Optional<String> of(ResolvedSpec spec, HypervisorChoice hypervisors) throws IOException {
         ImageLinux linux = spec.linux();
         boolean cluster = spec.clusterInterface().isPresent();
-
-        if (!StartSource.of(spec).isColdBoot()
-                || !HostSystem.IS_LINUX
-                || linux == null
-                || !spec.hypervisor().driver().has(Capability.SAVE_MEMORY)
-                || !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
-                || linux.initrd() != null
+        if (!isCacheable(spec)
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
                 || spec.extras().mounts()
                 || spec.extras().replicatesDisks()
-                || spec.extras().persistentMemory() != null
-                || spec.extras().cd() != null
                 || ((cluster || !hypervisors.choose(spec).has(Capability.USER_NETWORK))
                         && KernelCommandLine.hasOwnAddress(spec))
                 || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {
@@ -69,7 +116,8 @@ public final class BootKey {
         String address = cluster ? "cluster" : GuestAddresses.QEMU_ADDRESS;
         Input seen = new Input(
                 VERSION,
-                hypervisors.machine(spec),
+                // The boots of other VMs may descend from a kernel boot.
+                hypervisors.machine(spec) + (spec.strict() ? " strict" : ""),
                 spec.memoryMib(),
                 spec.cpus(),
                 linux.kernel().manifest(),
@@ -80,7 +128,6 @@ public final class BootKey {
                         .toList(),
                 spec.networks().stream().map(Nic::mtu).toList(),
                 spec.extras().withoutHostSettings());
-        return Optional.of(
-                Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
+        return Optional.of(seen.hash());
     }
 }

@@ -30,6 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class DaxWindows implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DaxWindows.class);
     private static final long GIB = 1L << 30;
+private static final int MIN_ROUNDED_MIB = 64;
 
     /** How long a VM waits for a few missing chunks before it loads them lazily, and before it starts without DAX. */
     private static final int LAZY_PATIENCE_S = 2;
@@ -59,8 +60,12 @@ public final class DaxWindows implements AutoCloseable {
                 : (long) vm.extras().hardware().windowMib() << 20;
     }
 
-    /** Adds a window to the new hardware of a VM that is about to boot, if the VM can have one. */
-    public ResolvedSpec assign(ResolvedSpec vm) {
+    /**
+     * Adds a window to the new hardware of a VM that is about to boot, if the VM can have one.
+     *
+     * @param rounded whether to round the size up, so that images of similar sizes get equal machines
+     */
+    public ResolvedSpec assign(ResolvedSpec vm, boolean rounded) {
         Hardware hardware = vm.extras().hardware();
         if (hardware == null || !StartSource.of(vm).isColdBoot() || !vm.linux().layered()) {
             return vm;
@@ -70,13 +75,20 @@ public final class DaxWindows implements AutoCloseable {
             LayerParts layers = files.parts(root(vm));
             reason = obstacle(vm, layers);
             if (reason == null) {
-                return vm.withHardware(hardware.withWindowMib((int) (layers.sizeBytes() >> 20)));
+                int mib = (int) (layers.sizeBytes() >> 20);
+                return vm.withHardware(hardware.withWindowMib(rounded ? roundedMib(mib, hardware) : mib));
             }
         } catch (IOException e) {
             reason = e.getMessage();
         }
         LOG.info("VM {} reads its image layers from its disk, without DAX: {}", vm.name(), reason);
         return vm;
+    }
+
+    static int roundedMib(int layersMib, Hardware hardware) {
+        int power = BitUtil.findNextPositivePowerOfTwo(Math.max(MIN_ROUNDED_MIB, layersMib));
+        long limit = hardware.maxWindowMib();
+        return (int) Math.max(layersMib, Math.min(power, limit));
     }
 
     private String obstacle(ResolvedSpec vm, LayerParts layers) throws IOException {
@@ -160,7 +172,7 @@ public final class DaxWindows implements AutoCloseable {
                         part.extents().sizeBytes(),
                         files.file(part).toString()))
                 .toList();
-        return new DaxWindow(BitUtil.align(endOfMemory(vm), GIB), layers.sizeBytes(), parts, here);
+        return new DaxWindow(BitUtil.align(endOfMemory(vm), GIB), sizeBytes(vm), parts, here);
     }
 
     /** Saved states depend on the window's address. */
@@ -176,7 +188,7 @@ public final class DaxWindows implements AutoCloseable {
 
     private LayerParts layers(ResolvedSpec vm) throws IOException {
         LayerParts layers = files.parts(root(vm));
-        if (layers.sizeBytes() != sizeBytes(vm)) {
+        if (layers.sizeBytes() > sizeBytes(vm)) {
             throw new IOException("the layers on the root disk of VM " + vm.name()
                     + " do not match its saved memory. Restore an earlier snapshot");
         }

@@ -131,7 +131,7 @@ public final class HostDisks {
     public List<DiskFiles> prepare(ResolvedSpec spec, Path folder) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
         for (ResolvedSpec.Disk disk : spec.disks()) {
-            if (StartSource.of(spec).isColdBoot()) {
+            if (StartSource.of(spec).mountsDisks()) {
                 rebase(spec, folder, disks.size());
             }
             disks.add(withDurability(
@@ -291,8 +291,10 @@ public final class HostDisks {
         return DiskLayers.of(extents, delta);
     }
 
-    private static long mappedBytes(ResolvedSpec spec, ResolvedSpec.Disk disk) {
-        return disk.equals(spec.disks().get(0)) ? DaxWindows.sizeBytes(spec) : 0;
+    private long mappedBytes(ResolvedSpec spec, ResolvedSpec.Disk disk) throws IOException {
+        return disk.equals(spec.disks().get(0)) && DaxWindows.sizeBytes(spec) > 0
+                ? layerFiles.parts(ChunkId.ofHex(disk.manifest())).sizeBytes()
+                : 0;
     }
 
     private DiskFiles disk(String vm, Path folder, String serial, ResolvedSpec.Disk disk, long mappedBytes)

@@ -131,7 +131,7 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Function<String
      * Names the machine that a guest sees. Unless it is emulated, that includes the host's CPU with the features that
      * the host's kernel exposes.
      */
-    String machine(ResolvedSpec spec) throws IOException {
+    public String machine(ResolvedSpec spec) throws IOException {
         // Boots cached under the name "kvm" saw an invariant TSC, and are not reused.
         String type = accelerator(spec) == null ? "kvm-2" : of(spec).qemu.machine();
         return emulates(spec) ? type : type + "/" + System.getProperty("os.version") + "/" + HostFacts.HERE.processor();

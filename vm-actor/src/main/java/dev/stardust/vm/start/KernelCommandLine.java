@@ -32,15 +32,33 @@ public final class KernelCommandLine {
      *     it has no network
      */
     public static String of(ResolvedSpec spec, String address) {
-        return of(spec, address, spec.hostName(), spec.id());
+        StringBuilder all = new StringBuilder();
+        build(spec, address, spec.hostName(), spec.id(), all, all);
+        return all.toString();
     }
 
-    private static String of(ResolvedSpec spec, String address, String host, String id) {
+    /** Returns the command line of a guest that waits for the {@link #agentOptions}. It names neither VM nor disks. */
+    static String waiting(ResolvedSpec spec) {
+        StringBuilder kernel = new StringBuilder();
+        build(spec, null, null, null, kernel, new StringBuilder());
+        // Later words could be arguments of init.
+        return "stardust.wait " + kernel;
+    }
+
+    /** Returns the options that {@link #waiting} omits. */
+    public static String agentOptions(ResolvedSpec spec, String address) {
+        StringBuilder agent = new StringBuilder();
+        build(spec, address, spec.hostName(), spec.id(), new StringBuilder(), agent);
+        return agent.toString().strip();
+    }
+
+    private static void build(
+            ResolvedSpec spec, String address, String host, String id, StringBuilder words, StringBuilder agent) {
         ImageLinux linux = spec.linux();
         String own = spec.boot().args();
-        StringBuilder words = new StringBuilder("console=ttyS0 quiet loglevel=1 panic=-1");
-        add(words, HOST, host);
-        add(words, "stardust.id=", id);
+        words.append("console=ttyS0 quiet loglevel=1 panic=-1");
+        add(agent, HOST, host);
+        add(agent, "stardust.id=", id);
         if (linux.initrd() != null) {
             add(words, "rdinit=", "/stardust-agent");
             add(words, "root=", linux.root());
@@ -49,17 +67,17 @@ public final class KernelCommandLine {
             // never does.
             add(words, spec.disks().get(0).readOnly() ? "ro" : "rw", "");
         } else {
-            add(words, "stardust.root=", linux.root());
-            add(words, "stardust.rootfstype=", linux.rootType());
-            add(words, "stardust.init=", linux.init());
+            add(agent, "stardust.root=", linux.root());
+            add(agent, "stardust.rootfstype=", linux.rootType());
+            add(agent, "stardust.init=", linux.init());
             if (spec.disks().get(0).readOnly()) {
-                add(words, "stardust.ro", "");
+                add(agent, "stardust.ro", "");
             }
             if (spec.disks().get(0).image() != null) {
-                add(words, "stardust.grow", "");
+                add(agent, "stardust.grow", "");
             }
             if (!spec.extras().volumes().isEmpty()) {
-                add(words, "stardust.volumes", "");
+                add(agent, "stardust.volumes", "");
             }
         }
         if (DaxWindows.sizeBytes(spec) > 0) {
@@ -84,13 +102,12 @@ public final class KernelCommandLine {
             add(words, "initcall_blacklist=", "ftrace_check_for_weak_functions");
         }
         if (!hasOwnAddress(spec)) {
-            add(words, ADDRESS, address);
+            add(agent, ADDRESS, address);
         }
         add(words, NODE_PARAMETERS, "");
         // Later parameters win, so the user's come last.
         add(words, linux.args(), "");
         add(words, own, "");
-        return words.toString();
     }
 
     /** Returns whether the user's kernel parameters set the guest's address. */
@@ -100,7 +117,9 @@ public final class KernelCommandLine {
 
     /** Returns the command line without the VM's host name and id, for the key of a cached boot. */
     static String withoutIdentity(ResolvedSpec spec, String address) {
-        return of(spec, address, null, null);
+        StringBuilder all = new StringBuilder();
+build(spec, address, null, null, all, all);
+return all.toString();
     }
 
     private static void add(StringBuilder words, String word, String value) {

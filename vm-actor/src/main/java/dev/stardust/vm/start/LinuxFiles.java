@@ -1,4 +1,5 @@
 package dev.stardust.vm.start;
+import dev.stardust.vm.catalog.ResolvedSpec;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -76,6 +77,10 @@ final class LinuxFiles {
                         own(linux, persistentMemory, nfs, target);
                     }
                 });
+    }
+
+    static NfsRole nfsRole(ResolvedSpec vm) {
+        return vm.extras().fileServer() ? NfsRole.SERVER : vm.extras().usesNfs() ? NfsRole.CLIENT : NfsRole.NONE;
     }
 
     /** Returns a file name that identifies the initrd's content. */

@@ -134,11 +134,15 @@ public final class MachineRequests {
                 hasGuest && mergesPages() && Ksm.suits(vm.spec()));
     }
 
-    /** Adds the machine's devices and, for a boot, its kernel. Its networks must be attached. */
-    public void prepareBoot(Preparation machine) throws IOException {
+    /**
+     * Adds the machine's devices and, for a boot, its kernel. Its networks must be attached.
+     *
+     * @param waits whether the guest waits for its host before it reads a disk
+     */
+    public void prepareBoot(Preparation machine, boolean waits) throws IOException {
         machine.devices = devices(machine.spec);
         if (machine.hasGuest && machine.source.isColdBoot()) {
-            machine.boot = bootFiles.prepare(machine.spec, machine.directory, firstAddress(machine.spec));
+            machine.boot = bootFiles.prepare(machine.spec, machine.directory, () -> waits ? KernelCommandLine.waiting(machine.spec) : KernelCommandLine.of(machine.spec, firstAddress(machine.spec)));
         }
     }
 

@@ -54,7 +54,7 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
                 ? opener.openMirror(copy, folder(), events::emit)
                 : opener.openLayers(files.layers(), files.readOnly(), events::emit);
         if (spec.window() != null && files.serial().equals(Shape.disk(0))) {
-            disk.protectStart(spec.window().sizeBytes());
+            disk.protectStart(spec.window().layersEnd());
         }
         return opened.add(
                 files.replicated() && !disk.isMirrored()

@@ -1,4 +1,6 @@
 package dev.stardust.chaos.bench.migrate;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import java.util.Map;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -85,15 +87,18 @@ final class LinkedNodes {
         Member source = cluster.member(before.path("host").asText());
         Member target = cluster.member(source.name().equals(FIRST) ? SECOND : FIRST);
         List<Path> sourceLogs = keepWorkerLogs(source);
-        LinkMeter meter = new LinkMeter(link);
+        StageMeter stages = new StageMeter(source, target);
+LinkMeter meter = new LinkMeter(link);
         String output = run("migrate " + vm + " -o json --to " + target.name() + " " + String.join(" ", options));
         LinkMeter.Cost cost = meter.stop();
-        Migration result = result(output);
+Map<StageMeter.Stage, Double> cpu = stages.stop();
+Migration result = result(output);
         boolean onQemu = before.path("hypervisor").asText().startsWith("qemu");
         // With post-copy the target's guest starts without a handover, so no worker logs the event.
         boolean handedOver = !List.of(options).contains("--post-copy");
         long pauseUs = onQemu && handedOver ? QemuPause.us(vm, sourceLogs, target) : result.pausedUs();
-        return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()));
+        long pages = result.rounds().stream().mapToLong(round -> round.sent() + round.diskBlocks()).sum();
+return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()), cpu, pages * DirtyBitmap.PAGE_SIZE);
     }
 
     /** Creates hard links, because a worker may exit when its last VM has left. */

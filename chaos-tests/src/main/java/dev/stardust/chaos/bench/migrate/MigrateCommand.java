@@ -47,6 +47,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
         RETURN(Row.RETURN),
         CLONE(Row.CLONE),
         DISTANT(Row.LONG_DISTANCE),
+UNLIMITED(Row.UNLIMITED),
         VOLUME(null),
         DEDUP(null),
         POSTCOPY(null),
@@ -65,7 +66,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
             paramLabel = "PART",
             split = ",",
             description =
-                    "Run only these parts, separated by commas: first, return, clone and distant move the Debian"
+                    "Run only these parts, separated by commas: first, return, clone, distant and unlimited move the Debian"
                             + " guest; volume, dedup and postcopy move random data; loopback moves the test guest (default: all).")
     private List<Part> parts;
 
@@ -96,8 +97,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
 
     @Option(
             names = "--tls",
-            description = "Run Stardust's cluster with TLS, and omit the part loopback. QEMU stays unencrypted"
-                    + " (default: no TLS).")
+            description = "Encrypt the traffic of Stardust and of QEMU, and omit the part loopback (default: no TLS).")
     private boolean tls;
 
     @Option(names = "--only-peers", description = "Measure only QEMU, and write no report file.", hidden = true)
@@ -146,7 +146,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
                 + (withQemu()
                         ? " " + Microvm.version() + ", with TCP congestion control " + congestionControl() + "."
                         : ""));
-        report.add(tls ? "Stardust uses TLS" + (withQemu() ? ", and QEMU does not." : ".") : "No connection uses TLS.");
+        report.add(tls ? "All traffic is encrypted." : "No connection uses TLS.");
         // Each part runs even if an earlier one has failed.
         List<Boolean> succeeded = List.of(measureRealGuest(report), measureNoise(report), measureTestGuest(report));
         if (!onlyPeers) {

@@ -1,4 +1,7 @@
 package dev.stardust.chaos.bench.migrate;
+import java.util.HexFormat;
+import java.security.SecureRandom;
+import java.util.HashMap;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
@@ -30,7 +33,10 @@ final class QemuGuest {
     private static final String DISK = "disk";
     private static final String MEMORY_PORT = "4444";
     private static final String DISK_PORT = "4445";
-    private static final int STEP_TIMEOUT_S = 120;
+    private static final String CLIENT = "client";
+private static final String SERVER = "server";
+private static final int KEY_BYTES = 32;
+private static final int STEP_TIMEOUT_S = 120;
     private static final int STEP_TIMEOUT_MS = STEP_TIMEOUT_S * 1000;
 
     /** The addresses are those of QEMU's user-mode network. */
@@ -44,6 +50,7 @@ final class QemuGuest {
 
     private final LinkedHosts hosts;
     private final int downtimeMs;
+private final boolean tls;
     private final List<String> machine = new ArrayList<>();
     private Namespace host;
     private Path backingFile;
@@ -53,7 +60,8 @@ final class QemuGuest {
     private int overlays;
 
     /** Boots the guest on the first host. */
-    QemuGuest(LinkedHosts hosts, GuestImage image, int downtimeMs) throws IOException {
+    QemuGuest(LinkedHosts hosts, GuestImage image, int downtimeMs, boolean tls) throws IOException {
+this.tls = tls;
         this.hosts = hosts;
         this.downtimeMs = downtimeMs;
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
@@ -69,10 +77,23 @@ final class QemuGuest {
                 .split(" ")));
         machine.addAll(List.of("-kernel", linux.bzImage().toString(), "-initrd", initrd.toString()));
         machine.addAll(List.of("-append", "console=ttyS0 quiet no_timer_check panic=-1"));
+        if (tls) {
+            addTlsKeys();
+        }
         host = hosts.link().first();
         backingFile = image.disk();
         overlay = createOverlay();
         running = launch(host, overlay);
+    }
+
+    /** A pre-shared key changes only the handshake. The data is encrypted as with certificates. */
+    private void addTlsKeys() throws IOException {
+        byte[] key = new byte[KEY_BYTES];
+        new SecureRandom().nextBytes(key);
+        Files.writeString(hosts.directory().resolve("keys.psk"), "qemu:" + HexFormat.of().formatHex(key) + "\n");
+        for (String side : List.of(CLIENT, SERVER)) {
+            machine.addAll(List.of("-object", "tls-creds-psk,id=" + side + ",endpoint=" + side + ",dir=" + hosts.directory()));
+        }
     }
 
     private static String forward(int port) {
@@ -124,14 +145,19 @@ final class QemuGuest {
         QemuPeer target = launch(to, targetOverlay, "-incoming", "defer");
         setting.apply(running, downtimeMs);
         setting.apply(target, downtimeMs);
-        target.execute(
-                "nbd-server-start",
-                Map.of("addr", Map.of("type", "inet", "data", Map.of("host", to.address(), "port", DISK_PORT))));
+        Map<String, Object> server = new HashMap<>(Map.of("addr", Map.of("type", "inet", "data", Map.of("host", to.address(), "port", DISK_PORT))));
+        if (tls) {
+            server.put("tls-creds", SERVER);
+            running.execute("migrate-set-parameters", Map.of("tls-creds", CLIENT));
+            target.execute("migrate-set-parameters", Map.of("tls-creds", SERVER));
+        }
+        target.execute("nbd-server-start", server);
         target.execute("nbd-server-add", Map.of("device", DISK, "writable", true));
         target.execute("migrate-incoming", Map.of("uri", memoryUri));
         long startedMs = meter.elapsedMs();
 
-        String diskUri = "nbd://" + to.address() + ":" + DISK_PORT + "/" + DISK;
+        String diskUri = tls ? "json:{'driver':'raw','file':{'driver':'nbd','export':'%s','tls-creds':'%s','server':{'type':'inet','host':'%s','port':'%s'}}}".formatted(DISK, CLIENT, to.address(), DISK_PORT)
+        : "nbd://" + to.address() + ":" + DISK_PORT + "/" + DISK;
         running.execute(
                 "drive-mirror",
                 Map.of("device", DISK, "target", diskUri, "format", "raw", "mode", "existing", "sync", "top"));

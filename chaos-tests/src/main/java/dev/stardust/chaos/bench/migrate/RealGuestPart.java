@@ -1,4 +1,7 @@
 package dev.stardust.chaos.bench.migrate;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.stream.Collectors;
 
 import dev.stardust.chaos.net.ShapedLink.Shape;
 import dev.stardust.chaos.report.Report;
@@ -45,16 +48,13 @@ final class RealGuestPart {
 
     /** Returns whether all of Stardust's moves succeeded. A failure of QEMU is only reported. */
     boolean measure(int rounds, boolean withStardust, boolean withQemu, Report report) {
-        List<Row> gigabit =
-                rows.stream().filter(row -> row != Row.LONG_DISTANCE).toList();
-        List<Row> longDistance =
-                rows.stream().filter(row -> row == Row.LONG_DISTANCE).toList();
-        for (int round = 0; round < rounds; round++) {
-            for (List<Row> group : List.of(gigabit, longDistance)) {
-                if (!group.isEmpty() && withStardust) {
+        Collection<List<Row>> groups = rows.stream().collect(Collectors.groupingBy(Row::link, LinkedHashMap::new, Collectors.toList())).values();
+for (int round = 0; round < rounds; round++) {
+            for (List<Row> group : groups) {
+                if ( withStardust) {
                     measureStardust(group);
                 }
-                if (!group.isEmpty() && withQemu) {
+                if ( withQemu) {
                     measureQemu(group);
                 }
             }
@@ -71,21 +71,20 @@ final class RealGuestPart {
             report.add(results.comparison());
         }
         report.add(results.profile());
+results.stages().ifPresent(report::add);
         if (!remarks.isEmpty()) {
             report.add("- " + String.join("\n- ", remarks));
         }
         return !stardustFailed;
     }
 
-    private static Shape shape(List<Row> group) {
-        return group.contains(Row.LONG_DISTANCE) ? Shape.LONG_DISTANCE : Shape.GIGABIT;
-    }
+
 
     /** Uses a new cluster, so that the target of the first move has only the image. */
     private void measureStardust(List<Row> group) {
         Row current = group.get(0);
         System.out.println("Starting two nodes and a guest for the row '" + current.label + "'");
-        try (LinkedHosts hosts = LinkedHosts.create(shape(group))) {
+        try (LinkedHosts hosts = LinkedHosts.create(group.get(0).link())) {
             LinkedNodes nodes = new LinkedNodes(hosts, tls);
             nodes.run("image import --boot --name " + IMAGE + " " + image.disk());
             String create = "run -d --host " + LinkedNodes.FIRST + " " + PORTS + " --name ";
@@ -124,7 +123,7 @@ final class RealGuestPart {
         Deque<QemuRun> runs = new ArrayDeque<>();
         for (boolean hasDisk : List.of(false, true)) {
             List<Row> served = group.stream()
-                    .filter(row -> hasDisk == (row != Row.FIRST && row != Row.LONG_DISTANCE))
+                    .filter(row -> hasDisk != row.isFirst())
                     .toList();
             if (!served.isEmpty()) {
                 Stream.of(QemuSetting.values()).forEach(setting -> runs.add(new QemuRun(served, setting, hasDisk)));
@@ -135,8 +134,8 @@ final class RealGuestPart {
         while (!runs.isEmpty()) {
             System.out.println("Starting a guest on QEMU for the row '"
                     + runs.getFirst().rows.get(0).label + "'");
-            try (LinkedHosts hosts = LinkedHosts.create(shape(group))) {
-                QemuGuest guest = new QemuGuest(hosts, image, downtimeMs);
+            try (LinkedHosts hosts = LinkedHosts.create(group.get(0).link())) {
+                QemuGuest guest = new QemuGuest(hosts, image, downtimeMs, tls);
                 DatabaseClient client = hosts.teardown().add(new DatabaseClient(hosts.link(), image));
                 for (; !runs.isEmpty(); runs.removeFirst()) {
                     limitMs = migrate(guest, client, runs.getFirst(), limitMs);
@@ -163,7 +162,7 @@ final class RealGuestPart {
             remark(run.label() + " was cancelled after " + limitMs / 1000 + " s"
                     + (limitMs < QEMU_LIMIT_MS ? ", when it was already slower than another setting." : "."));
         }
-        return move.isEmpty() || run.rows.get(0).comparesBytes
+        return move.isEmpty() || run.rows.get(0) != Row.LONG_DISTANCE
                 ? limitMs
                 : move.get().cost().ms();
     }

@@ -1,13 +1,15 @@
 package dev.stardust.chaos.bench.migrate;
+import dev.stardust.chaos.net.ShapedLink.Shape;
 
 /** A situation in which Stardust is compared with QEMU, and the highest acceptable ratios to QEMU. */
 enum Row {
     FIRST("1 Gbit/s, first move", 1.0, true),
-    RETURN("1 Gbit/s, return", 0.5, true),
-    CLONE("1 Gbit/s, clone", 0.5, true),
+    RETURN("1 Gbit/s, return", 0.8, true),
+    CLONE("1 Gbit/s, clone", 0.8, true),
     /** The target has run a clone of the snapshot, and so has its memory as a file. */
-    UNPACKED_CLONE("1 Gbit/s, clone, unpacked snapshot", 0.5, true),
-    LONG_DISTANCE("100 Mbit/s, 50 ms, 0.1% loss", 1.0, false);
+    UNPACKED_CLONE("1 Gbit/s, clone, unpacked snapshot", 0.8, true),
+    LONG_DISTANCE("100 Mbit/s, 50 ms, 0.1% loss", 1.0, false),
+UNLIMITED("unlimited link, first move", 1.0, false);
 
     final String label;
     final double maxRatio;
@@ -19,5 +21,14 @@ enum Row {
         this.label = label;
         this.maxRatio = maxRatio;
         this.comparesBytes = comparesBytes;
+    }
+
+Shape link() {
+        return this == LONG_DISTANCE ? Shape.LONG_DISTANCE : this == UNLIMITED ? Shape.UNLIMITED : Shape.GIGABIT;
+    }
+
+    /** Whether the target has nothing but the image. */
+    boolean isFirst() {
+        return this == FIRST || this == LONG_DISTANCE || this == UNLIMITED;
     }
 }

@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Tests cached boot on KVM. The first VM of an image boots normally, the second starts from the cached boot, and the
- * third is a clone. All must share a worker, yet have their own host name, addresses and random numbers.
+ * Tests cached boot on KVM. The first VM of an image boots normally, the second starts from the image boot, and the
+ * third is a clone. The fourth has a larger disk, and starts from the kernel boot. All must share a worker, yet have their own host name, addresses and random numbers.
  */
 final class SavedBootCase implements LinuxCase {
     private static final int LOOK_MS = 500;
@@ -62,13 +62,14 @@ final class SavedBootCase implements LinuxCase {
             importImage(lab, node);
             NodePair.await(node.ask(Vms.RUN, vm("first")));
             String[] first = awaitIdentity(lab, "first");
-            while (node.catalog().now().all(Kind.BOOTS).isEmpty()) {
+            while (node.catalog().now().all(Kind.BOOTS).size() < 2) {
                 Thread.sleep(LOOK_MS); // The case's timeout ends this loop.
             }
             NodePair.await(node.ask(Vms.RUN, vm("second")));
             String[] second = awaitIdentity(lab, "second");
             NodePair.await(node.ask(Snapshots.CLONE, new Snapshots.Clone("second", List.of("third"), null)));
-            List<String[]> all = List.of(first, second, awaitIdentity(lab, "third"));
+            NodePair.await(node.ask(Vms.RUN, vm("fourth").put("diskSize", "11GiB")));
+            List<String[]> all = List.of(first, second, awaitIdentity(lab, "third"), awaitIdentity(lab, "fourth"));
             String said = Arrays.deepToString(all.toArray());
             for (int word = 2; word < first.length; word++) {
                 int at = word;
@@ -78,7 +79,7 @@ final class SavedBootCase implements LinuxCase {
                         .distinct()
                         .count();
                 LabContext.check(
-                        kinds == (word == 2 ? 1 : 3),
+                        kinds == (word == 2 ? 1 : all.size()),
                         "the VMs must share one boot but differ in MAC, UUID and IP address; field " + word
                                 + " is wrong in " + said);
             }

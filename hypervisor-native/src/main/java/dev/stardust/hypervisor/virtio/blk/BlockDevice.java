@@ -329,8 +329,18 @@ public final class BlockDevice implements VirtioDevice {
 
     @Override
     public void restore(byte[] bytes) {
+        restore(bytes, true);
+    }
+
+    /** No driver has read the capacity yet, so it may differ. */
+    @Override
+    public void restoreUnused(byte[] bytes) {
+        restore(bytes, false);
+    }
+
+    private void restore(byte[] bytes, boolean hasDriver) {
         BlockState state = BlockState.parse(bytes);
-        if (state.sectors() != config.sectors()) {
+        if (state.sectors() != config.sectors() && hasDriver) {
             throw new IllegalArgumentException("the saved state is for a disk of " + state.sectors()
                     + " sectors, but this disk has " + config.sectors());
         }

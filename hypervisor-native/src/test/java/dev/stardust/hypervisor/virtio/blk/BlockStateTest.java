@@ -86,6 +86,21 @@ class BlockStateTest {
     }
 
     @Test
+    void diskThatNoDriverHasClaimedRestoresAtAnySize() {
+        try (BlockGuest guest = new BlockGuest(new BlockSettings("a", false));
+                BlockGuest other = new BlockGuest(new BlockSettings("b", true))) {
+            other.disk.resize(2 * BlockGuest.DISK_BYTES);
+            other.device.resized();
+            guest.driver.transport().pause();
+            other.driver.transport().pause();
+
+            other.driver.transport().restore(guest.driver.transport().save());
+
+            assertEquals(256, other.config(0, 4));
+        }
+    }
+
+    @Test
     void diskWithOtherQueuesIsRefused() {
         try (BlockGuest guest = new BlockGuest(new BlockSettings("a", false)).started();
                 BlockGuest other = new BlockGuest(new BlockSettings("a", false, 2, RateLimit.NONE))) {

@@ -15,17 +15,27 @@ import java.util.Optional;
 record BootHook(HostServices host) implements VmHook {
     @Override
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
-        return host.boots().begin(fresh ? BootKey.of(vm.spec(), host.hypervisors()) : Optional.empty(), vm);
+        return host.boots().begin(vm, fresh, host.hypervisors());
     }
 
     @Override
     public void prepare(Preparation machine) throws IOException {
-        host.requests().prepareBoot(machine);
+        host.requests().prepareBoot(machine, host.boots().savesKernel(machine.spec.name()));
+host.boots().adopt(machine.spec);
     }
 
     @Override
     public void removeLeftovers(List<VmRecord> running) throws IOException {
-        host.spareLinks().load();
+        running.forEach(vm -> host.boots().adopt(vm.spec()));
+host.spareLinks().load();
+    }
+
+    @Override
+    public void release(VmRecord vm, Step next) throws IOException {
+        if (vm.state().rests()) {
+            host.boots().gone(vm.name());
+        }
+        next.run();
     }
 
     @Override

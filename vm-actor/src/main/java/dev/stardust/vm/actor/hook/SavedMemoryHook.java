@@ -80,12 +80,20 @@ record SavedMemoryHook(HostServices host) implements VmHook {
                 && host.workers().machine(vm.name()).isEmpty()) {
             host.memories().release(host.directory(vm.name()));
         }
+        if (vm.state().rests()) {
+            evictUnused();
+        }
     }
 
     @Override
     public void delete(String vm, Step next) throws IOException {
         host.memories().release(host.directory(vm));
         next.run();
-        host.memories().evict(() -> usedBy(host.records().all().values().stream()));
+        evictUnused();
+    }
+
+/** A stopped VM fetches its saved memory again, if it still needs it. */
+    private void evictUnused() throws IOException {
+        host.memories().evict(() -> usedBy(host.records().all().values().stream().filter(vm -> !vm.state().rests())));
     }
 }

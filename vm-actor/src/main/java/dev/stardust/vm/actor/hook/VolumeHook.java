@@ -72,7 +72,7 @@ record VolumeHook(HostServices host) implements VmHook {
     @Override
     public void prepare(Preparation machine) throws IOException {
         for (VolumeMount volume : machine.spec.extras().volumes()) {
-            if (StartSource.of(machine.spec).isColdBoot()) {
+            if (StartSource.of(machine.spec).mountsDisks()) {
                 volumes().growth().catchUp(volume);
             }
             machine.disks.add(volumes().disk(volume));

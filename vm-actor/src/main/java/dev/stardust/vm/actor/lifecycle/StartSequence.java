@@ -27,8 +27,8 @@ final class StartSequence {
     /** Whether the next start resets the volumes to the content in the spec. */
     private boolean resetsVolumes;
 
-    /** Whether this start must not use a cached boot. */
-    private boolean skipsBootCache;
+    /** The record of the last attempt to start, which may name a cached boot. */
+    private CompletableFuture<VmRecord> attempt = CompletableFuture.completedFuture(null);
 
     private String note = "";
 
@@ -68,19 +68,19 @@ final class StartSequence {
     /** Returns the record for a new run. A VM that has run before boots from its disks. */
     VmRecord newRun(VmRecord record) {
         note = "";
-        skipsBootCache = false;
+        
         return disksWritten ? record.withSpec(record.spec().booting()) : record;
     }
 
     /** Returns the record for a boot from the disks, after a restore has failed. */
     VmRecord fallBackToBoot(VmRecord record, String why) {
-        if (StartSource.of(record.spec()).isColdBoot()) {
-            // The VM asked for a boot, so it was a cached boot that failed. Discard the disks prepared for that.
-            machine.afterRelease(() -> host.unmake(record.name(), false, true));
-        } else {
+        if (!StartSource.of(record.spec()).mountsDisks()) {
             note = "booted from its disks, because the saved memory cannot be restored: " + why;
+        } else if (!StartSource.of(attempt.join().spec()).mountsDisks()) {
+            // An image boot has failed, and the disks were prepared for it. A kernel boot leaves the VM's data on them.
+            machine.afterRelease(() -> host.unmake(record.name(), false, true));
         }
-        skipsBootCache = true;
+        host.skipCachedBoot(record.name());
         return record.withSpec(record.spec().booting());
     }
 
@@ -95,7 +95,8 @@ final class StartSequence {
         // Save the new record only after the old disks and networks are gone, so that a crash never pairs it with them.
         CompletionStage<VmRecord> begun = writer.idle()
                 .thenCompose(done -> released)
-                .thenCompose(done -> host.begin(record, !disksWritten && !skipsBootCache));
+                .thenCompose(done -> host.begin(record, !disksWritten));
+attempt = begun.toCompletableFuture();
         boolean reset = resetsVolumes;
         resetsVolumes = false;
         CompletionStage<Void> saved = begun.thenCompose(host::save)

@@ -136,7 +136,7 @@ final class VmExport {
         try {
             disks.freeze();
             return new Taken(
-                    freeze(folder(args)).layers(),
+                    freeze(args).layers(),
                     new byte[0],
                     TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
         } finally {
@@ -160,7 +160,7 @@ final class VmExport {
                     ? stateAndMemory(args, machine).bytes()
                     : new byte[0];
             finishBlocks();
-            frozen = freeze(folder(args));
+            frozen = freeze(args);
         } finally {
             machine.resume().toCompletableFuture().join();
         }
@@ -203,7 +203,7 @@ final class VmExport {
             beginBlocks(args);
             finishBlocks();
         }
-        return freeze(folder(args));
+        return freeze(args);
     }
 
     /** Returns null for a disk-only export. */
@@ -254,8 +254,11 @@ final class VmExport {
         return Path.of(args.path("folder").asText());
     }
 
-    private Reply freeze(Path folder) throws IOException {
-        Files.createDirectories(folder);
+    private Reply freeze(JsonNode args) throws IOException {
+        Files.createDirectories(folder(args));
+        if (args.path(BaseExport.NO_DISKS).asBoolean()) {
+            return NO_LAYERS;
+        }
         List<MachineDisk> disks = DiskLayerOps.writable(vm);
         int[] layers = new int[disks.size()];
         try {

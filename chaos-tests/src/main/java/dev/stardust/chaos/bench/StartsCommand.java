@@ -1,0 +1,163 @@
+package dev.stardust.chaos.bench;
+import java.util.concurrent.TimeUnit;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.nio.file.Files;
+import dev.stardust.chaos.report.Report;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import java.util.stream.IntStream;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.chaos.report.MachineDescription;
+import java.util.stream.Stream;
+import java.util.List;
+import dev.stardust.chaos.Need;
+import java.util.concurrent.locks.LockSupport;
+import dev.stardust.chaos.soak.Version;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Command;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+/** Implements {@code stardust bench starts}, which measures cached boots beside cold boots and the previous release. */
+@Command(
+        name = "starts",
+        mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench starts --rounds 3",
+        description = "Measure how long Debian VMs take until their first exec, in this version and in 0.3, with TLS.")
+final class StartsCommand implements Callable<Integer>, Need.Declared {
+    private static final int START_MS = 180_000;
+    private static final int REPLICAS = 8;
+
+    /** Lets the node finish storing a cached boot. */
+    private static final int REST_MS = 3_000;
+
+    private static final String COLD = "cold boot";
+
+    @Option(names = "--rounds", paramLabel = "N", description = "Measure each start N times, after one warm-up round (default: 5).")
+    private int rounds = 5;
+
+    @Override
+    public Stream<Need> needs() {
+        return Stream.of(Need.LINUX, Need.GIT);
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        if (rounds < 1) {
+            throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
+        }
+        Report report = new Report("bench-starts", "Starts", "./stardust bench starts --rounds " + rounds, System.out)
+                .add(MachineDescription.text());
+        try (Teardown teardown = new Teardown()) {
+            Path folder = Files.createTempDirectory("stardust-starts-");
+            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Side older = new Side(Version.released("0.3"), folder.resolve("a"), teardown);
+            Side today = new Side(Version.today(), folder.resolve("b"), teardown);
+            for (int round = 0; round <= rounds; round++) {
+                for (Side side : round % 2 == 0 ? List.of(older, today) : List.of(today, older)) {
+                    side.equalVms();
+                }
+                today.otherDisks(round);
+            }
+            report.add("Times are medians of whole commands, each followed by `exec VM true`.")
+                    .add(today.starts.comparedWith(COLD))
+                    .add(VersionsCommand.table(older.compared, today.compared));
+        }
+        report.write(Report.home());
+        return 0;
+    }
+
+    /** A cluster of one node of one version. */
+    private static final class Side {
+        private final Version version;
+        private final LocalCluster cluster;
+        private final Member node;
+        private final Timings compared = new Timings();
+        private final Timings starts = new Timings();
+
+        Side(Version version, Path folder, Teardown teardown) throws IOException {
+            this.version = version;
+            cluster = teardown.add(new LocalCluster(Files.createDirectory(folder)));
+            node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
+            cluster.form(START_MS);
+            ClusterTls.enable(cluster, node);
+            type("image build debian");
+        }
+
+        void equalVms() throws IOException {
+            type("prune --boots");
+            List<String> replicas = IntStream.rangeClosed(1, REPLICAS).mapToObj(n -> "vm-" + n).toList();
+            start(compared, "a first deploy of " + REPLICAS + " equal VMs", deploy("debian", "replicas: " + REPLICAS), replicas);
+            type("deployment rm --force app");
+            start(compared, "a cached start", deploy("debian", ""), List.of("vm"));
+            type("deployment rm --force app");
+            start(compared, "a cached deploy of " + REPLICAS + " equal VMs", deploy("debian", "replicas: " + REPLICAS), replicas);
+            rest();
+            double pssMib = 0;
+            for (String vm : replicas) {
+                for (int pid : ProcessTable.inFolder("qemu-system", node.vmFolder(vm))) {
+                    pssMib += pssMib(pid);
+                }
+            }
+            if (pssMib > 0) {
+                compared.add("MiB (not ms) of each of their QEMU processes, as PSS", pssMib / REPLICAS);
+            }
+            type("deployment rm --force app");
+        }
+
+        /** Starts VMs whose disks no earlier VM had. */
+        void otherDisks(int round) throws IOException {
+            List<String> vm = List.of("vm");
+            start(starts, COLD, deploy("debian", "fastBoot: {cachedBootState: false}"), vm);
+            type("deployment rm --force app");
+            // The cached boots were pruned, and this machine has one more disk.
+            for (String label : List.of("the first VM with a volume, which saves its boot", "with a volume")) {
+                start(starts, label, deploy("debian", "volumes: [{name: data, path: /data}]"), vm);
+                if (label.equals("with a volume")) {
+                    type("stop vm");
+                    start(starts, "after a restart", "start vm", vm);
+                    type("exec vm touch /version-" + round);
+                    type("commit vm rebuilt-" + round);
+                }
+                type("deployment rm --force app");
+                type("volume rm data");
+            }
+            start(starts, "with a rebuilt image", deploy("rebuilt-" + round, ""), vm);
+            type("deployment rm --force app");
+        }
+
+        private String deploy(String image, String fields) throws IOException {
+            Path file = cluster.folder().resolve("app.yaml");
+            Files.writeString(file, "{name: app, vms: [{name: vm, image: " + image + ", networks: [{type: nat}], command: [sleep, '100000'], " + fields + "}]}");
+            return "deploy " + file;
+        }
+
+        private void start(Timings into, String label, String command, List<String> vms) {
+            rest();
+            double ms = into.time(label, () -> {
+                type(command);
+                vms.forEach(vm -> type("exec " + vm + " true"));
+            });
+            System.out.printf(Locale.ROOT, "%s: %s: %.0f ms%n", version.home().getFileName(), label, ms);
+        }
+
+        private static void rest() {
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(REST_MS));
+        }
+
+        private static double pssMib(int pid) throws IOException {
+            return Files.readAllLines(Path.of("/proc", Integer.toString(pid), "smaps_rollup")).stream()
+                    .filter(line -> line.startsWith("Pss:"))
+                    .mapToDouble(line -> Long.parseLong(line.split(" +")[1]) / 1024.0)
+                    .sum();
+        }
+
+        private void type(String command) {
+            version.run(node, cluster.tokenFile(), command.split(" "));
+        }
+    }
+}

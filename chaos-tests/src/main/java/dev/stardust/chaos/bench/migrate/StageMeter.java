@@ -1,0 +1,96 @@
+package dev.stardust.chaos.bench.migrate;
+import dev.stardust.cluster.background.Background;
+import java.nio.charset.StandardCharsets;
+import java.util.stream.Stream;
+import java.util.stream.Collectors;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import dev.stardust.cluster.background.Lane;
+import java.io.IOException;
+import java.util.Objects;
+import java.util.Map;
+import java.io.File;
+import java.util.EnumMap;
+import java.util.regex.Pattern;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+/** Measures the CPU time of each stage of a migration, by the names of the nodes' and workers' threads. */
+final class StageMeter {
+    /** A thread's time is lost when its process exits, and a pooled thread changes its name, so they are sampled. */
+    private static final int SAMPLE_MS = 250;
+
+    enum Stage {
+        SCAN("source: copy, hash and encode", true, "scan-pages", "send-"),
+        COMPRESS("source: compress", true, "compress"),
+        ENCRYPT("source: encrypt", true, "page-link"),
+        SEND("source: Aeron and UDP", true, "aeron", "[driver"),
+        RECEIVE("target: Aeron and UDP", false, "aeron", "[driver"),
+        APPLY("target: decrypt, decompress and apply", false, "recv-", "decompress");
+
+        final String label;
+        private final boolean onSource;
+        private final String threads;
+
+        Stage(String label, boolean onSource, String... threadPrefixes) {
+            this.label = label;
+            this.onSource = onSource;
+            threads = Stream.of(threadPrefixes).map(Pattern::quote).collect(Collectors.joining("|", "(", ").*"));
+        }
+    }
+
+    /** Whether each process belongs to the source. */
+    private final Map<Integer, Boolean> processes = new HashMap<>();
+
+    private final Member target;
+    private final Map<String, Long> seenNs = new HashMap<>();
+    private final Map<Stage, Double> seconds = new EnumMap<>(Stage.class);
+    private final Lane sampler = Background.shared().lane("stage-meter");
+
+    StageMeter(Member source, Member target) {
+        this.target = target;
+        Stream.concat(LocalCluster.nodeProcesses(source).stream(), LocalCluster.workerProcesses(source).stream())
+                .forEach(process -> processes.put(process.pid(), true));
+        LocalCluster.nodeProcesses(target).forEach(process -> processes.put(process.pid(), false));
+        sample();
+        seconds.clear();
+        sampler.every(SAMPLE_MS, "measuring the threads", this::sample);
+    }
+
+    /** Returns the CPU time of each stage, in seconds. */
+    Map<Stage, Double> stop() {
+        sampler.finish();
+        sample();
+        return seconds;
+    }
+
+    private synchronized void sample() {
+        if (!seconds.containsKey(Stage.APPLY)) {
+            LocalCluster.workerProcesses(target).forEach(process -> processes.put(process.pid(), false));
+        }
+        processes.forEach((pid, onSource) -> {
+            String[] threads = new File("/proc/" + pid + "/task").list();
+            for (String thread : threads == null ? new String[0] : threads) {
+                sample(Path.of("/proc", pid.toString(), "task", thread), onSource);
+            }
+        });
+    }
+
+    private void sample(Path thread, boolean onSource) {
+        try {
+            String stat = new String(Files.readAllBytes(thread.resolve("stat")), StandardCharsets.ISO_8859_1);
+            String name = stat.substring(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
+            String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", 14);
+            long ns = (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * 10_000_000;
+            long before = Objects.requireNonNullElse(seenNs.put(thread.toString(), ns), 0L);
+            for (Stage stage : Stage.values()) {
+                if (ns > before && stage.onSource == onSource && name.matches(stage.threads)) {
+                    seconds.merge(stage, (ns - before) / 1e9, Double::sum);
+                }
+            }
+        } catch (IOException e) {
+            seenNs.remove(thread.toString()); // The thread has exited.
+        }
+    }
+}
