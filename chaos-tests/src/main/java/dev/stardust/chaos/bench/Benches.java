@@ -34,7 +34,7 @@ public final class Benches {
         all.put("podman", new PodmanCommand());
         all.put("sizes", new SizesCommand());
         all.put("starts", new StartsCommand());
-all.put("state", new StateCommand());
+        all.put("state", new StateCommand());
         all.put("store", new StoreCommand());
         all.put("tokens", new TokensCommand());
         all.put("versions", new VersionsCommand());

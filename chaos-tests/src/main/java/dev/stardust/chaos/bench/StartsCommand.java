@@ -1,25 +1,26 @@
 package dev.stardust.chaos.bench;
-import java.util.concurrent.TimeUnit;
-import java.nio.file.Path;
-import java.util.Locale;
-import java.nio.file.Files;
-import dev.stardust.chaos.report.Report;
-import java.io.IOException;
-import java.util.concurrent.Callable;
-import java.util.stream.IntStream;
-import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.Teardown;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.ProcessTable;
-import dev.stardust.chaos.report.MachineDescription;
-import java.util.stream.Stream;
-import java.util.List;
+
 import dev.stardust.chaos.Need;
-import java.util.concurrent.locks.LockSupport;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.soak.Version;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Command;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.ProcessTable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** Implements {@code stardust bench starts}, which measures cached boots beside cold boots and the previous release. */
 @Command(
@@ -37,7 +38,10 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
 
     private static final String COLD = "cold boot";
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Measure each start N times, after one warm-up round (default: 5).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Measure each start N times, after one warm-up round (default: 5).")
     private int rounds = 5;
 
     @Override
@@ -90,12 +94,21 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
 
         void equalVms() throws IOException {
             type("prune --boots");
-            List<String> replicas = IntStream.rangeClosed(1, REPLICAS).mapToObj(n -> "vm-" + n).toList();
-            start(compared, "a first deploy of " + REPLICAS + " equal VMs", deploy("debian", "replicas: " + REPLICAS), replicas);
+            List<String> replicas =
+                    IntStream.rangeClosed(1, REPLICAS).mapToObj(n -> "vm-" + n).toList();
+            start(
+                    compared,
+                    "a first deploy of " + REPLICAS + " equal VMs",
+                    deploy("debian", "replicas: " + REPLICAS),
+                    replicas);
             type("deployment rm --force app");
             start(compared, "a cached start", deploy("debian", ""), List.of("vm"));
             type("deployment rm --force app");
-            start(compared, "a cached deploy of " + REPLICAS + " equal VMs", deploy("debian", "replicas: " + REPLICAS), replicas);
+            start(
+                    compared,
+                    "a cached deploy of " + REPLICAS + " equal VMs",
+                    deploy("debian", "replicas: " + REPLICAS),
+                    replicas);
             rest();
             double pssMib = 0;
             for (String vm : replicas) {
@@ -132,7 +145,10 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
 
         private String deploy(String image, String fields) throws IOException {
             Path file = cluster.folder().resolve("app.yaml");
-            Files.writeString(file, "{name: app, vms: [{name: vm, image: " + image + ", networks: [{type: nat}], command: [sleep, '100000'], " + fields + "}]}");
+            Files.writeString(
+                    file,
+                    "{name: app, vms: [{name: vm, image: " + image
+                            + ", networks: [{type: nat}], command: [sleep, '100000'], " + fields + "}]}");
             return "deploy " + file;
         }
 

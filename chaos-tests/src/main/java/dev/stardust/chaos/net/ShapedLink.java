@@ -38,9 +38,9 @@ public final class ShapedLink implements AutoCloseable {
         public static final Shape GIGABIT = new Shape(1000, 0, 0);
 
         /** Faster than any host can send. */
-public static final Shape UNLIMITED = new Shape(200_000, 0, 0);
+        public static final Shape UNLIMITED = new Shape(200_000, 0, 0);
 
-/** 100 Mbit/s with a round trip of 50 ms and 0.1% loss. */
+        /** 100 Mbit/s with a round trip of 50 ms and 0.1% loss. */
         public static final Shape LONG_DISTANCE = new Shape(100, 50, 0.001);
 
         public long bytesPerSecond() {

@@ -214,9 +214,9 @@ class JvmMirrorTest extends OnThreeHosts {
         cluster.startNode("node-3");
         cluster.startNode("node-2");
         // A node starts unfenced, and the VMs of an unfenced host must not fail over.
-        await("node-2 is fenced", () -> picture()
-                .find(Kind.FENCED, picture().hostNamed("node-2"))
-                .orElse(false));
+        await(
+                "node-2 is fenced",
+                () -> picture().find(Kind.FENCED, picture().hostNamed("node-2")).orElse(false));
 
         cluster.loseHost("node-2");
 

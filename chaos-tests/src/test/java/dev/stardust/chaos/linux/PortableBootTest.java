@@ -1,16 +1,15 @@
 package dev.stardust.chaos.linux;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import java.nio.file.Path;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Files;
-import java.util.List;
-import org.junit.jupiter.api.extension.ExtendWith;
-import java.util.Set;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+
 import java.util.HashSet;
-import org.junit.jupiter.api.Test;
+import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests the boots that are cached before any disk is read. */
 @Tag("linux-portable")
@@ -18,8 +17,9 @@ import org.junit.jupiter.api.Timeout;
 @ExtendWith(PortableNodes.Pair.class)
 class PortableBootTest {
     /** The time at which the kernel started init identifies the boot that a guest descends from. */
-    private static final String IDENTITY = "dmesg | grep 'Run /init'; hostname; cat /etc/machine-id /proc/sys/kernel/random/boot_id"
-            + " /sys/class/net/eth0/address; head -c 16 /dev/urandom | md5sum";
+    private static final String IDENTITY =
+            "dmesg | grep 'Run /init'; hostname; cat /etc/machine-id /proc/sys/kernel/random/boot_id"
+                    + " /sys/class/net/eth0/address; head -c 16 /dev/urandom | md5sum";
 
     private static final int MACHINE_ID = 2;
     private static final int BOOT_ID = 3;
@@ -33,8 +33,11 @@ class PortableBootTest {
     void vmsWithVolumesShareOneBootButNothingElse(PortableNodes pair) throws Exception {
         // No other test has this size, so there is no cached boot.
         for (String vm : List.of("boot-a", "boot-b")) {
-            pair.cli().run("volume", "create", vm, "--host", "node-1", "--size", vm.equals("boot-a") ? "32MiB" : "96MiB").ok();
-            pair.run("-d", "--name", vm, "-m", "202MiB", "-v", vm + ":/data", "busybox", "sleep", "1000").ok();
+            pair.cli()
+                    .run("volume", "create", vm, "--host", "node-1", "--size", vm.equals("boot-a") ? "32MiB" : "96MiB")
+                    .ok();
+            pair.run("-d", "--name", vm, "-m", "202MiB", "-v", vm + ":/data", "busybox", "sleep", "1000")
+                    .ok();
         }
 
         List<String> a = identity(pair, "boot-a");
@@ -44,7 +47,9 @@ class PortableBootTest {
             assertNotEquals(a.get(line), b.get(line));
         }
         assertEquals("196608\n", pair.shell("boot-b", "cat /sys/block/vdb/size"));
-        assertEquals("65536\n", pair.shell("boot-a", "cat /sys/block/vdb/size; echo row >/data/rows; echo root >/note; sync"));
+        assertEquals(
+                "65536\n",
+                pair.shell("boot-a", "cat /sys/block/vdb/size; echo row >/data/rows; echo root >/note; sync"));
 
         pair.guestProcess("boot-a").destroyForcibly();
         pair.awaitState("boot-a", "failed");
@@ -57,7 +62,7 @@ class PortableBootTest {
         assertEquals(again.subList(0, BOOT_ID + 1), identity(pair, "boot-a").subList(0, BOOT_ID + 1));
         assertEquals("row\nroot\n", pair.shell("boot-a", "cat /data/rows /note"));
         pair.remove("boot-a");
-pair.remove("boot-b");
+        pair.remove("boot-b");
         pair.cli().run("volume", "rm", "boot-a", "boot-b").ok();
     }
 

@@ -1,4 +1,5 @@
 package dev.stardust.cluster.stream;
+
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 

@@ -27,9 +27,9 @@ final class DriverIdleStrategy implements IdleStrategy {
 
     private final IdleStrategy napping = StreamIdle.napping(2);
     /** One system call carries 64 KiB. A longer sleep would add to the downtime of a migration. */
-private final BulkIdle bulk = new BulkIdle(128 << 10, TimeUnit.MICROSECONDS.toNanos(500));
+    private final BulkIdle bulk = new BulkIdle(128 << 10, TimeUnit.MICROSECONDS.toNanos(500));
 
-private final Runnable afterCommands;
+    private final Runnable afterCommands;
     private final StreamActivity activity;
     private final BooleanSupplier needsPolling;
     private int alert;
@@ -67,7 +67,7 @@ private final Runnable afterCommands;
                 activity.expect(StreamActivity.AFTER_DATA_MS);
             }
             bulk.moved(workCount);
-if (workCount >= BULK_BYTES) {
+            if (workCount >= BULK_BYTES) {
                 alert = ALERT_NAPS;
             }
             reset();
@@ -81,7 +81,7 @@ if (workCount >= BULK_BYTES) {
         resting = Thread.currentThread();
         if (alert > 0) {
             alert--;
-bulk.idle();
+            bulk.idle();
         } else if (System.nanoTime() - expectsUntilNs < 0) {
             LockSupport.parkNanos(2 * StreamIdle.ALERT_NAP_NS);
         } else if (activity.isActive()) {

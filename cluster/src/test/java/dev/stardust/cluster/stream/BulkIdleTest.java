@@ -1,5 +1,7 @@
 package dev.stardust.cluster.stream;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import org.junit.jupiter.api.Test;
 
 final class BulkIdleTest {

@@ -110,7 +110,7 @@ public interface VirtioDevice extends AutoCloseable {
     @Override
     default void close() {}
 
-/** Like {@link #restore}, for a device that no driver had claimed. Internal: not part of the supported API. */
+    /** Like {@link #restore}, for a device that no driver had claimed. Internal: not part of the supported API. */
     default void restoreUnused(byte[] state) {
         restore(state);
     }

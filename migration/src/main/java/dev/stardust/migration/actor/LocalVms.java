@@ -75,7 +75,7 @@ final class LocalVms {
         this.self = self;
         this.aeronFolder = DataLayout.aeron(data);
         this.indexes = new OfferedIndexes(DataLayout.temporary(data));
-this.endpoint = endpoint;
+        this.endpoint = endpoint;
         this.vmHost = vmHost;
         this.workers = workers;
         this.host = host;

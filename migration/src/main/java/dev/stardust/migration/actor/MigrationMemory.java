@@ -17,7 +17,7 @@ final class MigrationMemory {
     private static final int MACHINE_DIVISOR = 16;
 
     /** The buffers of the stages, and the streams. */
-private static final long FIXED_BYTES = 64 << 20;
+    private static final long FIXED_BYTES = 64 << 20;
 
     private final long limitBytes;
     private final Map<String, Long> reserved = new HashMap<>();

@@ -34,9 +34,9 @@ final class OfferedIndexes {
     private static final Logger LOG = LoggerFactory.getLogger(OfferedIndexes.class);
 
     private static final int MAX_INDEXES = 128;
-    
-/** Covers 680 GiB of memory. The newest index is kept even if it is larger. */
-private static final long MOST_BYTES = 4L << 30;
+
+    /** Covers 680 GiB of memory. The newest index is kept even if it is larger. */
+    private static final long MOST_BYTES = 4L << 30;
 
     /** Ordered oldest first. */
     private final Map<String, CachedIndex> byVm = new LinkedHashMap<>();
@@ -102,7 +102,11 @@ private static final long MOST_BYTES = 4L << 30;
         remove(vm, before);
         byVm.put(vm, made);
         while (byVm.size() > MAX_INDEXES
-                || (byVm.size() > 1 && byVm.values().stream() .mapToLong(kept -> kept.index().bytes()) .sum() > MOST_BYTES)) {
+                || (byVm.size() > 1
+                        && byVm.values().stream()
+                                        .mapToLong(kept -> kept.index().bytes())
+                                        .sum()
+                                > MOST_BYTES)) {
             String oldest = byVm.keySet().iterator().next();
             remove(oldest, byVm.get(oldest));
         }

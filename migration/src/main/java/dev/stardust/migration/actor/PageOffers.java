@@ -1,11 +1,11 @@
 package dev.stardust.migration.actor;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.migration.actor.OfferedIndexes.Index;
 import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.worker.MigrationOps;
@@ -46,8 +46,8 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     /** Beyond this time, sending the pages is probably faster than waiting. */
     private static final long TIMEOUT_S = 10;
 
-/** A large guest gets more time, as long as that still beats a link of 10 Gbit/s. */
-private static final int MIB_PER_EXTRA_S = 1024;
+    /** A large guest gets more time, as long as that still beats a link of 10 Gbit/s. */
+    private static final int MIB_PER_EXTRA_S = 1024;
 
     /**
      * Extra fields in a session's JSON: an {@link Index}, and the {@code inPlace} flag of {@link MigrationOps.Known}.
@@ -78,8 +78,8 @@ private static final int MIB_PER_EXTRA_S = 1024;
         return left.borrowFor(vm)
                 .toCompletableFuture()
                 .completeOnTimeout(null, timeoutS(vm), TimeUnit.SECONDS)
-                .thenCompose(
-                        borrowed -> withTimeout(vm.name(), timeoutS(vm), folder, NONE, () -> offer(vm, folder, indexes, mayMap)));
+                .thenCompose(borrowed ->
+                        withTimeout(vm.name(), timeoutS(vm), folder, NONE, () -> offer(vm, folder, indexes, mayMap)));
     }
 
     /** Target: opens a stream that may refer to pages of these files, and returns its session with the index added. */
@@ -153,14 +153,23 @@ private static final int MIB_PER_EXTRA_S = 1024;
     /**
      * Source: downloads the index that the session names, and passes it to the worker once that has started sending.
      */
-    CompletionStage<?> send(ResolvedSpec vm, RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
+    CompletionStage<?> send(
+            ResolvedSpec vm, RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
         JsonNode told = Json.read(session, JsonNode.class);
         if (!told.has(INDEX) && !told.has(IN_RING)) {
             return started;
         }
         Path folder = folder(machine);
         return withTimeout(
-                        machine.name(), timeoutS(vm), folder, null, () -> fetch(told, target, pages(vm), Files.createDirectory(folder).resolve("index")))
+                        machine.name(),
+                        timeoutS(vm),
+                        folder,
+                        null,
+                        () -> fetch(
+                                told,
+                                target,
+                                pages(vm),
+                                Files.createDirectory(folder).resolve("index")))
                 .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
                         : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(ofOlderWorker -> {
@@ -170,7 +179,8 @@ private static final int MIB_PER_EXTRA_S = 1024;
                 .whenCompleteAsync((done, failure) -> delete(folder), blocking);
     }
 
-    private MigrationOps.Known fetch(JsonNode session, IndexSource target, long guestPages, Path index) throws IOException {
+    private MigrationOps.Known fetch(JsonNode session, IndexSource target, long guestPages, Path index)
+            throws IOException {
         if (session.has(INDEX)) {
             Index told = Json.read(session.get(INDEX).toString(), Index.class);
             IndexDownload.write(target, told, guestPages, index);

@@ -176,7 +176,11 @@ final class SourceDriver {
                     () -> Background.shared().after("free-pages", FREE_PAGES_AFTER_MS, () -> skipFreePages(attempt)));
         }
         return copies.offers
-                .<CompletionStage<?>>map(pages -> copies.lookup(attempt.vm()).thenCompose(record -> record.isEmpty() ? started.thenAccept(done -> {}) : pages.send(record.get().spec(), machine, command.session(), target, started).thenAccept(done -> {})))
+                .<CompletionStage<?>>map(pages -> copies.lookup(attempt.vm())
+                        .thenCompose(record -> record.isEmpty()
+                                ? started.thenAccept(done -> {})
+                                : pages.send(record.get().spec(), machine, command.session(), target, started)
+                                        .thenAccept(done -> {})))
                 .orElse(started)
                 .thenApply(done -> new WorkerResult.Ok());
     }

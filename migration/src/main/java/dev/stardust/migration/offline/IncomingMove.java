@@ -1,5 +1,4 @@
 package dev.stardust.migration.offline;
-import dev.stardust.cluster.stream.BulkIdle;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.volume.DeltaVolume;
@@ -10,8 +9,8 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.stream.BulkIdle;
 import dev.stardust.cluster.stream.FrameHandler;
-import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.actor.MigrationProgress;
@@ -35,7 +34,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import org.agrona.concurrent.IdleStrategy;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** The target of an offline move. It commits the move once all data is durable on this host. */

@@ -1,18 +1,17 @@
 package dev.stardust.migration.page;
-import com.github.luben.zstd.ZstdCompressCtx;
-import java.util.concurrent.locks.Condition;
-import java.util.ArrayList;
-import java.util.stream.IntStream;
-import java.util.function.Supplier;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.List;
 
+import com.github.luben.zstd.ZstdCompressCtx;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.background.Lane;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.agrona.DirectBuffer;
 
 /**

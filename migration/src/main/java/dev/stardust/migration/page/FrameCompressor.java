@@ -5,10 +5,10 @@ import com.github.luben.zstd.ZstdCompressCtx;
 import org.agrona.DirectBuffer;
 
 /** Compresses the data of one page frame at a time with zstd, and holds the result. Not thread-safe. */
-final class FrameCompressor  {
+final class FrameCompressor {
     private final PageFrameFlyweight plain;
     private final PageFrameFlyweight compressed;
-    
+
     private PageFrameFlyweight result;
     private int plainLength;
     private int length;
@@ -19,15 +19,15 @@ final class FrameCompressor  {
     }
 
     static ZstdCompressCtx newContext() {
-return new ZstdCompressCtx().setLevel(1);
-}
+        return new ZstdCompressCtx().setLevel(1);
+    }
 
-/** Copies an uncompressed frame of pages. */
+    /** Copies an uncompressed frame of pages. */
     void load(DirectBuffer frame, int offset, int bytes) {
         plain.buffer().putBytes(0, frame, offset, bytes);
         plainLength = bytes;
-result = plain;
-length = bytes;
+        result = plain;
+        length = bytes;
     }
 
     /** Compresses the loaded frame. It stays as it is if it would shrink by less than a sixteenth. */
@@ -57,6 +57,4 @@ length = bytes;
     void sendTo(FrameSink sink) {
         sink.accept(result.buffer(), 0, length);
     }
-
-    
 }

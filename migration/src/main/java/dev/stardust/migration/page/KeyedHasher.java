@@ -57,11 +57,11 @@ public final class KeyedHasher implements PageHasher {
     }
 
     @Override
-public PageHasher forAnotherThread() {
-return new KeyedHasher(key);
-}
+    public PageHasher forAnotherThread() {
+        return new KeyedHasher(key);
+    }
 
-@Override
+    @Override
     public void hash(long address, int pages, long hashes) {
         for (int done = 0; done < pages; done += BATCH) {
             int count = Math.min(BATCH, pages - done);

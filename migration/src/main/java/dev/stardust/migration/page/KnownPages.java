@@ -45,9 +45,9 @@ public final class KnownPages implements AutoCloseable {
     public static final long MOST_BYTES = (long) MOST * ENTRY_BYTES;
 
     /** Covers 1 TiB. */
-private static final int MAX_ENTRIES = 1 << 28;
+    private static final int MAX_ENTRIES = 1 << 28;
 
-private static final int BATCH = 64;
+    private static final int BATCH = 64;
 
     /** The number of slots probed for a hash. A page that finds no free slot is not indexed, and so is sent in full. */
     private static final int WAYS = 16;

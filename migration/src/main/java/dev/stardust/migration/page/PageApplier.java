@@ -1,11 +1,6 @@
 package dev.stardust.migration.page;
-import dev.stardust.cluster.background.Background;
-import java.util.ArrayDeque;
-import dev.stardust.cluster.background.Lane;
-import java.util.Queue;
 
 import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_LINES;
-import static dev.stardust.migration.page.PageFrameFlyweight.FLAG_ZSTD;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BASE;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_BLOCK;
@@ -17,14 +12,16 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_SAME_AS;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 
-import com.github.luben.zstd.ZstdDecompressCtx;
-import com.github.luben.zstd.ZstdException;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import org.agrona.BufferUtil;
 import org.agrona.DirectBuffer;
 import org.agrona.UnsafeApi;
@@ -56,7 +53,7 @@ public final class PageApplier implements AutoCloseable {
     private final ByteBuffer unpacked =
             BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
     private final long unpackedAddress = BufferUtil.address(unpacked);
-    
+
     private final long[] received = new long[KIND_HOLE + 1];
 
     /** The frame that is being applied. */
@@ -153,7 +150,8 @@ public final class PageApplier implements AutoCloseable {
         if (pages && helpers != null && next.isCompressed()) {
             next.inflateOn(helpers);
         }
-        while (!pending.isEmpty() && (!pages || pending.size() > maxPending || !pending.peek().isBusy())) {
+        while (!pending.isEmpty()
+                && (!pages || pending.size() > maxPending || !pending.peek().isBusy())) {
             apply(pending.peek());
             free.add(pending.remove());
         }
@@ -309,8 +307,6 @@ public final class PageApplier implements AutoCloseable {
         }
     }
 
-
-
     private void applyRoundEnd() {
         UnsafeBuffer buffer = frame.buffer();
         int last =
@@ -360,6 +356,6 @@ public final class PageApplier implements AutoCloseable {
     @Override
     public void close() {
         pending.forEach(ReceivedFrame::close);
-free.forEach(ReceivedFrame::close);
+        free.forEach(ReceivedFrame::close);
     }
 }

@@ -1,5 +1,4 @@
 package dev.stardust.migration.page;
-import com.github.luben.zstd.ZstdCompressCtx;
 
 import static dev.stardust.migration.page.PageFrameFlyweight.ENTRY_LENGTH;
 import static dev.stardust.migration.page.PageFrameFlyweight.HEADER_LENGTH;
@@ -13,6 +12,7 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_SAME_AS;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 
+import com.github.luben.zstd.ZstdCompressCtx;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import java.nio.ByteBuffer;
@@ -73,7 +73,7 @@ public final class PageEncoder implements AutoCloseable {
     /** Null unless the compression is ZSTD. */
     private final FrameCompressor zstd;
 
-private final ZstdCompressCtx zstdContext;
+    private final ZstdCompressCtx zstdContext;
 
     /** Null unless the target accepts differences. */
     private PageDifferences differences;
@@ -89,8 +89,6 @@ private final ZstdCompressCtx zstdContext;
      * them.
      */
     private int lookupsToSkip;
-
-    
 
     /** The number of pages in {@code staging}. */
     private int staged;
@@ -217,7 +215,7 @@ private final ZstdCompressCtx zstdContext;
     public void targetKnows(KnownPages pages, PageHasher theirs) {
         known = pages;
         hasher = theirs;
-scanner.use(theirs);
+        scanner.use(theirs);
     }
 
     /**
@@ -230,7 +228,7 @@ scanner.use(theirs);
      * @return whether the encoder now makes that assumption
      */
     public boolean targetBeginsAs(KnownPages file, PageHasher theirs, DirtyBitmap touched) {
-        
+
         DirtyBitmap held = base != null || sequence > 0 || file.mayBeTruncated(memory.pages())
                 ? null
                 : file.ofOneFile(memory.pages()).orElse(null);
@@ -474,8 +472,6 @@ scanner.use(theirs);
         return known == null ? -1 : known.find(hash);
     }
 
-
-
     /** Leaves space for one more entry and one more page. */
     private void flushIfFull() {
         if (staged == slots || named >= NAMED_PER_FRAME || entries == ENTRIES_PER_FRAME) {
@@ -525,7 +521,7 @@ scanner.use(theirs);
         }
         entries = 0;
         named = 0;
-        
+
         staged = 0;
     }
 

@@ -1,11 +1,12 @@
 package dev.stardust.migration.page;
-import dev.stardust.cluster.background.Lane;
-import java.util.concurrent.CompletableFuture;
-import java.util.Queue;
-import dev.stardust.hypervisor.memory.PageHasher;
-import dev.stardust.hypervisor.libc.MappedMemory;
+
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.hypervisor.libc.MappedMemory;
+import dev.stardust.hypervisor.memory.PageHasher;
 import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Copies, classifies and hashes guest pages in batches, on other threads if it has any. It passes the pages on in their

@@ -1,10 +1,11 @@
 package dev.stardust.migration.page;
+
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
-import java.util.concurrent.Executor;
+import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.nio.ByteBuffer;
+import java.util.concurrent.Executor;
 import org.agrona.BufferUtil;
 import org.agrona.DirectBuffer;
 

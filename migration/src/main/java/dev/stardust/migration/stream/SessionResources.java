@@ -7,7 +7,7 @@ import org.slf4j.LoggerFactory;
 
 /** Closes the resources of a migration session in reverse order, and continues after errors. Not thread-safe. */
 public final class SessionResources implements AutoCloseable {
-private static final int MAX_HELPERS = 4;
+    private static final int MAX_HELPERS = 4;
 
     private static final Logger LOG = LoggerFactory.getLogger(SessionResources.class);
 
@@ -31,7 +31,7 @@ private static final int MAX_HELPERS = 4;
         }
     }
 
-/** Returns how many threads may help with one stage of a stream. Two cores are left to the stream's own threads. */
+    /** Returns how many threads may help with one stage of a stream. Two cores are left to the stream's own threads. */
     public static int helperThreads() {
         return Math.max(0, Math.min(MAX_HELPERS, Runtime.getRuntime().availableProcessors() - 2));
     }

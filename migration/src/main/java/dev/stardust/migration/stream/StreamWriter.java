@@ -1,16 +1,14 @@
 package dev.stardust.migration.stream;
-import dev.stardust.cluster.stream.BulkIdle;
 
+import dev.stardust.cluster.stream.BulkIdle;
 import dev.stardust.cluster.stream.PayloadWriter;
 import dev.stardust.cluster.stream.StreamException;
 import dev.stardust.cluster.stream.StreamException.Reason;
-import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamSender;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
-import org.agrona.concurrent.IdleStrategy;
 
 /**
  * Writes frames to the stream of a migration. Any thread may send or cancel, but the other methods must not overlap a send.
@@ -94,7 +92,7 @@ public final class StreamWriter {
     public void awaitTarget() {
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
         idle.alert();
-while (!sender.isConnected()) {
+        while (!sender.isConnected()) {
             pause(
                     deadlineNs,
                     Reason.NOT_CONNECTED,
@@ -111,7 +109,7 @@ while (!sender.isConnected()) {
     /** Waits until the target has applied all that was sent. */
     public void awaitTaken() {
         long mark = sender.mark();
-idle.alert();
+        idle.alert();
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
         while (!sender.isTaken(mark)) {
             pause(
@@ -142,16 +140,16 @@ idle.alert();
         awaitTurn(bytes);
         long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(STALL_MS);
         if (urgent) {
-idle.alert();
-}
-checkCancelled();
+            idle.alert();
+        }
+        checkCancelled();
         while (!sender.offer(bytes, payload)) {
             pause(
                     limitsStalls ? deadlineNs : System.nanoTime() + 1_000_000_000,
                     Reason.TIMEOUT,
                     () -> "the target accepted no data on " + sender.session() + " for " + STALL_MS + " ms");
         }
-idle.moved(bytes);
+        idle.moved(bytes);
     }
 
     private void pause(long deadlineNs, Reason reason, Supplier<String> message) {

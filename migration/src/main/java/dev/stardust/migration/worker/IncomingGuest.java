@@ -92,7 +92,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             deferred = postCopy ? new DeferredPages(memory.pages()) : null;
             applier = postCopy ? applierOfFile(vm.spec().base(), memory.pages(), base) : applierOfMachine(memory, base);
             applier.decompressOn(SessionResources.helperThreads());
-for (String file : asked.known()) {
+            for (String file : asked.known()) {
                 applier.knows(resources.add(BaseMemory.map(file)).range());
             }
             if (asked.inPlace() && !asked.known().isEmpty()) {
@@ -130,10 +130,10 @@ for (String file : asked.known()) {
     }
 
     int rounds() {
-return applier.rounds();
-}
+        return applier.rounds();
+    }
 
-/** Returns the disks that already have blocks, which the source must compare. */
+    /** Returns the disks that already have blocks, which the source must compare. */
     List<Integer> hashedDisks() {
         return hashes.disks();
     }

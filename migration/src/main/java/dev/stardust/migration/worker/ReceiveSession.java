@@ -1,10 +1,9 @@
 package dev.stardust.migration.worker;
-import dev.stardust.cluster.stream.BulkIdle;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.cluster.stream.StreamIdle;
+import dev.stardust.cluster.stream.BulkIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.LocalMachine;
@@ -23,7 +22,6 @@ import java.nio.file.Path;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import org.agrona.UnsafeApi;
-import org.agrona.concurrent.IdleStrategy;
 
 /**
  * Receives one migration stream on the target. Its thread applies the frames, and exits when the guest is complete or

@@ -270,7 +270,7 @@ final class SendSession {
         encoder = resources.add(new PageEncoder(
                 memory, base.range(), KeyedHasher.random(), PageCompression.LINES, StreamWriter.FRAME_BYTES, frames));
         encoder.scanOn(SessionResources.helperThreads());
-if (target.differences()) {
+        if (target.differences()) {
             encoder.sendDifferences(frames::isCompressing);
         }
         if (target.blocksAsPages()) {

@@ -32,7 +32,7 @@ final class OfferedIndexesTest {
 
     @BeforeEach
     void leave() throws IOException {
-indexes = new OfferedIndexes(folder);
+        indexes = new OfferedIndexes(folder);
         byte[] memory = new byte[PAGES * 4096];
         new Random(1).nextBytes(memory);
         files = List.of(Files.write(folder.resolve("left"), memory));

@@ -1,10 +1,8 @@
 package dev.stardust.migration.page;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,6 +10,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -162,12 +162,15 @@ final class KnownPagesTest {
         assertNull(sendBack(randomPages(PAGES + 1), PAGES));
     }
 
-@Test
+    @Test
     void theIndexOfALargeGuestCoversAllItsPages() throws IOException {
         int pages = 6 << 18;
         ByteBuffer entries = ByteBuffer.allocate(pages * 24).order(ByteOrder.LITTLE_ENDIAN);
         for (int page = 0; page < pages; page++) {
-            entries.putLong(random.nextLong()).putLong(random.nextLong()).putInt(1).putInt(page);
+            entries.putLong(random.nextLong())
+                    .putLong(random.nextLong())
+                    .putInt(1)
+                    .putInt(page);
         }
         assertTrue(entries.capacity() <= KnownPages.maxBytes(pages));
         try (KnownPages known = KnownPages.open(Files.write(folder.resolve("large"), entries.array()))) {

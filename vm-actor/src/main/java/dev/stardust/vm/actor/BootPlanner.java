@@ -1,15 +1,16 @@
 package dev.stardust.vm.actor;
-import java.util.concurrent.TimeUnit;
-import java.util.HashMap;
-import java.util.concurrent.CompletableFuture;
+
 import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.Set;
-import java.util.HashSet;
-import java.util.Optional;
-import java.util.function.Function;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /**
  * Decides for each start on this host whether the VM resumes a cached boot, waits for the boot of an equal VM, or boots and
@@ -58,7 +59,8 @@ final class BootPlanner {
             if (saved.isEmpty() && !claim(vm, keys.image)) {
                 return new Await(claims.get(keys.image).over);
             }
-            if (saved.isPresent() && (keys.kernel == null || hasSpaceFor(saved.get().memory()))) {
+            if (saved.isPresent()
+                    && (keys.kernel == null || hasSpaceFor(saved.get().memory()))) {
                 release(vm, keys.image);
                 runsFrom(vm, saved.get().memory());
                 return new Resume(keys.image, saved.get());
@@ -82,10 +84,16 @@ final class BootPlanner {
     private boolean claim(String vm, String key) {
         Claim held = claims.get(key);
         if (held == null || (held.over.isDone() && !held.vm.equals(vm))) {
-            claims.put(key, new Claim(vm, new CompletableFuture<Void>().completeOnTimeout(null, patience.toMillis(), TimeUnit.MILLISECONDS)));
+            claims.put(
+                    key,
+                    new Claim(
+                            vm,
+                            new CompletableFuture<Void>()
+                                    .completeOnTimeout(null, patience.toMillis(), TimeUnit.MILLISECONDS)));
             return true;
         }
-        return held.vm.equals(vm) || !awaited.computeIfAbsent(vm, first -> new HashSet<>()).add(key);
+        return held.vm.equals(vm)
+                || !awaited.computeIfAbsent(vm, first -> new HashSet<>()).add(key);
     }
 
     /** Notes that a VM runs from the memory of an image boot. */

@@ -104,7 +104,7 @@ public final class HostServices implements SpareMachines.Host {
         requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
         boots.useAddresses(requests::firstAddress);
-drivers = new Drivers(this);
+        drivers = new Drivers(this);
     }
 
     void lookedAfterBy(Care rules, Replicas copies) {

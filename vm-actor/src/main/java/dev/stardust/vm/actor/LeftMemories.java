@@ -13,7 +13,6 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
-import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.layout.DataLayout;
@@ -66,7 +65,7 @@ public final class LeftMemories implements AutoCloseable {
     private static final int FREE_SPACE_DIVISOR = 10;
 
     private static final int SLOW_DISK_MIB_PER_S = 32;
-private static final int MAX_SIMILAR = 2;
+    private static final int MAX_SIMILAR = 2;
 
     /** Each copy in the background holds memory that the scheduler counts as free. */
     private static final int MAX_COPIES = 2;
@@ -179,10 +178,7 @@ private static final int MAX_SIMILAR = 2;
 
     private CompletionStage<?> ifCacheable(ResolvedSpec vm, Supplier<CompletionStage<?>> copy) {
         return host.blocking()
-                .get(() -> Keyring.of(folder).isEmpty()
-                        && !hasSecrets(vm)
-                        
-                        && (long) vm.memoryMib() << 20 <= capacity())
+                .get(() -> Keyring.of(folder).isEmpty() && !hasSecrets(vm) && (long) vm.memoryMib() << 20 <= capacity())
                 .thenCompose(fits -> fits ? copy.get().thenAccept(done -> {}) : CompletableFuture.completedStage(null))
                 .exceptionally(failure -> {
                     logNotCached(vm, failure);
@@ -196,7 +192,10 @@ private static final int MAX_SIMILAR = 2;
 
     private CompletionStage<?> copyInWorker(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
-        return machine.request(BaseExport.OWN, Map.of("folder", written.toString()), Duration.ofMinutes(1).plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S))
+        return machine.request(
+                        BaseExport.OWN,
+                        Map.of("folder", written.toString()),
+                        Duration.ofMinutes(1).plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S))
                 .thenCompose(done -> host.blocking().run(() -> add(written.resolve(BaseExport.MEMORY), file(vm), vm)));
     }
 

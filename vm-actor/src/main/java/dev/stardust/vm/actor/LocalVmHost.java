@@ -152,9 +152,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(known -> care().newerSpec(record))
                 .thenCompose(newer -> blocking.get(() -> newer.isEmpty()
                         ? hooks.configure(record, null, fresh)
-                        : hooks.configure(
-                                record.withSpec(newer.get().onDisksOf(record.spec())), record.spec(), fresh)))
-.thenCompose(services.boots::afterEqualBoots);
+                        : hooks.configure(record.withSpec(newer.get().onDisksOf(record.spec())), record.spec(), fresh)))
+                .thenCompose(services.boots::afterEqualBoots);
     }
 
     @Override

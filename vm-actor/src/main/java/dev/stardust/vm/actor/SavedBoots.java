@@ -1,26 +1,26 @@
 package dev.stardust.vm.actor;
-import java.time.Duration;
-import dev.stardust.cluster.background.Background;
-import java.util.List;
-import dev.stardust.vm.catalog.HostEntry;
-import java.io.IOException;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.KernelCommandLine;
-import dev.stardust.vm.start.BootKey;
-import dev.stardust.vm.guest.GuestAgents;
-import java.util.Set;
-import dev.stardust.vm.start.HypervisorChoice;
-import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.actor.BootPlanner.Keys;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.actor.BootPlanner.Keys;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.start.BootCache;
+import dev.stardust.vm.start.BootKey;
+import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.start.KernelCommandLine;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -140,7 +140,9 @@ public final class SavedBoots {
             ResolvedSpec spec = cold.spec();
             String kernel = sharesKernel(spec) ? BootKey.ofKernel(spec, hypervisors.machine(spec)) : null;
             keys = new Keys(
-                    fresh && BootCache.mayShareBoot(catalog.now(), cold.name()) ? BootKey.of(spec, hypervisors).orElse(null) : null,
+                    fresh && BootCache.mayShareBoot(catalog.now(), cold.name())
+                            ? BootKey.of(spec, hypervisors).orElse(null)
+                            : null,
                     kernel == null || impossible.contains(kernel) ? null : kernel);
         }
         Start start = new Start(keys);
@@ -152,7 +154,10 @@ public final class SavedBoots {
         start.plan = planner.plan(cold.name(), start.keys);
         start.record = cold;
         if (start.plan instanceof BootPlanner.Resume boot) {
-            LOG.info("VM {} resumes from a cached boot of its {}", cold.name(), boot.key().equals(start.keys.image()) ? "image" : "kernel");
+            LOG.info(
+                    "VM {} resumes from a cached boot of its {}",
+                    cold.name(),
+                    boot.key().equals(start.keys.image()) ? "image" : "kernel");
             start.record = cold.withSpec(cold.spec().booted(boot.key(), boot.saved()));
         }
         return start.record;
@@ -166,7 +171,11 @@ public final class SavedBoots {
         }
         LOG.info("VM {} waits for the boot of an equal VM", vm.name());
         return wait.boot()
-                .thenComposeAsync(over -> starts.get(vm.name()) == start ? afterEqualBoots(plan(start, vm)) : CompletableFuture.completedStage(vm), Background.shared().executor("cached-boot"));
+                .thenComposeAsync(
+                        over -> starts.get(vm.name()) == start
+                                ? afterEqualBoots(plan(start, vm))
+                                : CompletableFuture.completedStage(vm),
+                        Background.shared().executor("cached-boot"));
     }
 
     /** Makes the VM's next start a cold boot. */
@@ -203,9 +212,11 @@ public final class SavedBoots {
         CompletableFuture<Void> resumed = new CompletableFuture<>();
         if (start != null && savesKernel(vm.name()) && beforeDisks) {
             ResolvedSpec spec = start.record.spec();
-            ResolvedSpec withoutDisks = spec.withSystem(List.of(), spec.linux(), null).withVolumes(List.of());
+            ResolvedSpec withoutDisks =
+                    spec.withSystem(List.of(), spec.linux(), null).withVolumes(List.of());
             start.kernelSaved = save(start, start.keys.kernel(), withoutDisks, resumed)
-                    .thenCompose(saved -> saver == null ? CompletableFuture.completedStage(null) : saver.finished(vm.name()));
+                    .thenCompose(saved ->
+                            saver == null ? CompletableFuture.completedStage(null) : saver.finished(vm.name()));
         } else {
             if (start != null && savesKernel(vm.name())) {
                 impossible.add(start.keys.kernel());
@@ -227,7 +238,8 @@ public final class SavedBoots {
         }
         CompletableFuture<Void> resumed = new CompletableFuture<>();
         // A VM has one snapshot at a time.
-        start.kernelSaved.whenComplete((done, failure) -> save(start, start.keys.image(), start.record.spec(), resumed));
+        start.kernelSaved.whenComplete(
+                (done, failure) -> save(start, start.keys.image(), start.record.spec(), resumed));
         return resumed;
     }
 
@@ -241,10 +253,12 @@ public final class SavedBoots {
         if (!start.saving.add(key)) {
             return start.kernelSaved.whenComplete((done, failure) -> resumed.complete(null));
         }
-        Optional<RemoteMachine> machine = saver == null || cache.find(key).isPresent() ? Optional.empty() : machines.apply(vm);
+        Optional<RemoteMachine> machine =
+                saver == null || cache.find(key).isPresent() ? Optional.empty() : machines.apply(vm);
         CompletionStage<Void> added = machine.isEmpty()
                 ? CompletableFuture.completedStage(null)
-                : catalog.holding(() -> snapshot(start.record.withSpec(spec), machine.get(), resumed).thenCompose(saved -> add(key, saved)));
+                : catalog.holding(() -> snapshot(start.record.withSpec(spec), machine.get(), resumed)
+                        .thenCompose(saved -> add(key, saved)));
         return added.handle((done, failure) -> {
             resumed.complete(null);
             planner.release(vm, key);
@@ -255,7 +269,8 @@ public final class SavedBoots {
         });
     }
 
-    private CompletionStage<BaseSaver.Saved> snapshot(VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
+    private CompletionStage<BaseSaver.Saved> snapshot(
+            VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
         CompletableFuture<BaseSaver.Saved> saved = new CompletableFuture<>();
         BaseSaver.Moment hooks = BaseSaver.Moment.now(() -> resumed.complete(null));
         queues.accept(new HostActor.SaveBoot(

@@ -137,6 +137,6 @@ public interface VmHost {
         return spec.cpus().features();
     }
 
-/** Makes the VM's next start boot its kernel. Internal: not part of the supported API. */
+    /** Makes the VM's next start boot its kernel. Internal: not part of the supported API. */
     default void skipCachedBoot(String vm) {}
 }

@@ -58,7 +58,7 @@ public final class GuestAgent implements AutoCloseable {
     private GuestAgent(AgentConnection connection, List<AgentFields.Field> hello) {
         this.connection = connection;
         this.parks = AgentFields.number(hello, AgentFields.PARKS, 0) == 1;
-this.waits = AgentFields.number(hello, AgentFields.WAITS, 0);
+        this.waits = AgentFields.number(hello, AgentFields.WAITS, 0);
     }
 
     /**

@@ -33,7 +33,10 @@ public record DaxWindow(long guestAddress, long sizeBytes, List<Part> parts, Str
 
     /** Returns the end of the last part. The rest of the window does not show the disk. */
     public long layersEnd() {
-        return parts.stream().mapToLong(part -> part.offset + part.sizeBytes).max().orElse(0);
+        return parts.stream()
+                .mapToLong(part -> part.offset + part.sizeBytes)
+                .max()
+                .orElse(0);
     }
 
     public boolean loadsLazily() {

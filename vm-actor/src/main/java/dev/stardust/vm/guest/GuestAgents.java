@@ -58,7 +58,8 @@ public final class GuestAgents {
 
         /** Called when a guest waits before it mounts its root. Completes with the options for its agent. */
         default CompletionStage<String> kernelBooted(ResolvedSpec vm, boolean beforeDisks) {
-            return CompletableFuture.failedStage(new IOException("this node cannot continue the boot of VM " + vm.name()));
+            return CompletableFuture.failedStage(
+                    new IOException("this node cannot continue the boot of VM " + vm.name()));
         }
     }
 
@@ -367,7 +368,11 @@ public final class GuestAgents {
             return;
         }
         CompletionStage<GuestAgent> connected = AgentConnector.connect(folder, guest.vm, threads)
-                .thenComposeAsync(agent -> agent.awaitsBoot() ? continueBoot(guest, agent, folder) : CompletableFuture.completedStage(agent), loop);
+                .thenComposeAsync(
+                        agent -> agent.awaitsBoot()
+                                ? continueBoot(guest, agent, folder)
+                                : CompletableFuture.completedStage(agent),
+                        loop);
         connected.thenAccept(agent -> loop.execute(() -> {
             if (guests.get(guest.vm) != guest) {
                 agent.close();

@@ -4,7 +4,6 @@ import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import java.nio.file.Path;
-import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
@@ -20,7 +19,6 @@ import java.util.concurrent.TimeUnit;
  */
 public final class GuestWarmUp {
     private static final long LIMIT_S = 20;
-    
 
     /** A no-op that exercises the code for starting a program from disk. An image may have no shell. */
     private static final GuestCommand NOTHING = GuestCommand.of("/bin/sh", "-c", ":");

@@ -30,7 +30,13 @@ final class SnapshotPause {
      *     to a container
      */
     static CompletionStage<BaseExport.Taken> take(
-            RemoteMachine machine, Path folder, Path segments, Keeping options, boolean freezesDisks, boolean resumesGuest, Duration limit) {
+            RemoteMachine machine,
+            Path folder,
+            Path segments,
+            Keeping options,
+            boolean freezesDisks,
+            boolean resumesGuest,
+            Duration limit) {
         Map<String, Object> args = Map.of(
                 "folder",
                 folder.toString(),
@@ -38,7 +44,9 @@ final class SnapshotPause {
                 segments.toString(),
                 BaseExport.DISKS_ALONE,
                 options.disksAlone(),
-                BaseExport.NO_DISKS, !freezesDisks, BaseExport.NO_STATE,
+                BaseExport.NO_DISKS,
+                !freezesDisks,
+                BaseExport.NO_STATE,
                 !options.savesState());
         if (options.needsGuest() || !resumesGuest) {
             return ofRunning(machine, args, limit);

@@ -106,7 +106,9 @@ public final class Snapshotter {
         CompletionStage<Export> export = run.held
                 .thenCompose(held -> trigger.await(vm.name(), machine, hooks))
                 .thenCompose(ready -> host.memoryComplete(vm))
-                .thenCompose(complete -> hasDisks(vm) ? FrozenDisks.prepare(machine).thenAccept(prepared -> {}) : CompletableFuture.completedStage(null))
+                .thenCompose(complete -> hasDisks(vm)
+                        ? FrozenDisks.prepare(machine).thenAccept(prepared -> {})
+                        : CompletableFuture.completedStage(null))
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
                 .thenCompose(flushed -> parent)
@@ -254,7 +256,9 @@ public final class Snapshotter {
                         machine,
                         folder,
                         DataLayout.segments(data),
-                        options, hasDisks(vm), vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
+                        options,
+                        hasDisks(vm),
+                        vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
                         exportTimeout(vm))
                 .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {
                     if (failure != null) {

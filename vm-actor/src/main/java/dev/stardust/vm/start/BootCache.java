@@ -1,6 +1,4 @@
 package dev.stardust.vm.start;
-import java.util.HashMap;
-import dev.stardust.vm.catalog.StartSource;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Change;
@@ -10,10 +8,12 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.StoredState;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class BootCache {
     private static final Logger LOG = LoggerFactory.getLogger(BootCache.class);
     /** The limit for kernel boots, and separately for image boots. */
-private static final int MAX_ENTRIES = 64;
+    private static final int MAX_ENTRIES = 64;
 
     private final Catalog catalog;
 
@@ -94,7 +94,7 @@ private static final int MAX_ENTRIES = 64;
         });
     }
 
-private static boolean isOfKernel(String key) {
+    private static boolean isOfKernel(String key) {
         return key.startsWith(StartSource.KERNEL_BOOT_PREFIX);
     }
 }

@@ -1,5 +1,4 @@
 package dev.stardust.vm.start;
-import java.util.function.Supplier;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestFiles;
@@ -29,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 
 /** Prepares the kernel, initrd or BIOS that a VM boots, as files that its worker process can read. */
 final class BootFiles {
@@ -118,7 +118,7 @@ final class BootFiles {
     private synchronized Boot linux(ResolvedSpec spec, String commandLine) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
         boolean needsPmem = spec.extras().persistentMemory() != null || DaxWindows.sizeBytes(spec) > 0;
-        
+
         Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, LinuxFiles.nfsRole(spec), spec.hasSecureBoot());
         if (inMemory) {
             inUse.put(spec.name(), List.of(kernel, initrd));
@@ -126,8 +126,7 @@ final class BootFiles {
                     CACHED_FILES, inUse.values().stream().flatMap(List::stream).toList());
         }
         requireMemory(spec, Files.size(kernel), Files.size(initrd));
-        return Boot.of(kernel.toString(), commandLine)
-                .withFiles(kernel.toString(), initrd.toString());
+        return Boot.of(kernel.toString(), commandLine).withFiles(kernel.toString(), initrd.toString());
     }
 
     synchronized void copy(KernelEntry kernel, Path directory) throws IOException {

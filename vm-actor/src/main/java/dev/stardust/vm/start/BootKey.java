@@ -1,14 +1,8 @@
 package dev.stardust.vm.start;
-import dev.stardust.vm.spec.Hardware;
-import dev.stardust.vm.hotplug.BootHardware;
-import java.util.TreeMap;
-import dev.stardust.vm.spec.Shape;
-import dev.stardust.vm.spec.Extras;
-import dev.stardust.hypervisor.machine.MachineLayout;
-import java.util.Map;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
@@ -17,11 +11,17 @@ import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.hotplug.BootHardware;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FastBoot;
+import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * Computes the cache keys of cached boots. A key is a hash of everything that a Linux guest has seen when it is saved.
@@ -47,7 +47,8 @@ public final class BootKey {
             List<?> networks,
             Object devices) {
         String hash() {
-            return Blake3.hash(Json.write(this).getBytes(StandardCharsets.UTF_8)).hex();
+            return Blake3.hash(Json.write(this).getBytes(StandardCharsets.UTF_8))
+                    .hex();
         }
     }
 
@@ -78,8 +79,11 @@ public final class BootKey {
         if (hardware != null) {
             // The serial number of a volume follows from its name, which the guest has not read yet.
             MachineLayout layout = hardware.layout();
-            layout.slots().forEach((device, slot) -> slots.put(serials.contains(device) ? Shape.disk(serials.indexOf(device)) : device, slot));
-            hardware = hardware.withLayout(new MachineLayout(layout.maxCpus(), layout.cpus(), layout.headroomMib(), layout.addedMib(), slots));
+            layout.slots()
+                    .forEach((device, slot) ->
+                            slots.put(serials.contains(device) ? Shape.disk(serials.indexOf(device)) : device, slot));
+            hardware = hardware.withLayout(
+                    new MachineLayout(layout.maxCpus(), layout.cpus(), layout.headroomMib(), layout.addedMib(), slots));
         }
         Input seen = new Input(
                 VERSION,
@@ -91,8 +95,14 @@ public final class BootKey {
                 KernelCommandLine.waiting(spec),
                 List.of(Integer.toString(serials.size())),
                 // QEMU's device has other features on a tap than on its user network.
-                spec.networks().stream().map(nic -> nic.mtu() + (nic.usesNat() ? " nat" : " tap")).toList(),
-                Extras.builder().devices(extras.devices()).shape(extras.shape()).hardware(hardware).build());
+                spec.networks().stream()
+                        .map(nic -> nic.mtu() + (nic.usesNat() ? " nat" : " tap"))
+                        .toList(),
+                Extras.builder()
+                        .devices(extras.devices())
+                        .shape(extras.shape())
+                        .hardware(hardware)
+                        .build());
         return StartSource.KERNEL_BOOT_PREFIX + seen.hash();
     }
 

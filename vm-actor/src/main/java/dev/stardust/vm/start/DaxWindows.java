@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class DaxWindows implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DaxWindows.class);
     private static final long GIB = 1L << 30;
-private static final int MIN_ROUNDED_MIB = 64;
+    private static final int MIN_ROUNDED_MIB = 64;
 
     /** How long a VM waits for a few missing chunks before it loads them lazily, and before it starts without DAX. */
     private static final int LAZY_PATIENCE_S = 2;

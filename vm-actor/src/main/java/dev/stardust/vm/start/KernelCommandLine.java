@@ -118,8 +118,8 @@ public final class KernelCommandLine {
     /** Returns the command line without the VM's host name and id, for the key of a cached boot. */
     static String withoutIdentity(ResolvedSpec spec, String address) {
         StringBuilder all = new StringBuilder();
-build(spec, address, null, null, all, all);
-return all.toString();
+        build(spec, address, null, null, all, all);
+        return all.toString();
     }
 
     private static void add(StringBuilder words, String word, String value) {

@@ -1,5 +1,4 @@
 package dev.stardust.vm.start;
-import dev.stardust.vm.catalog.ResolvedSpec;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -7,6 +6,7 @@ import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.initramfs.NfsRole;
 import dev.stardust.vm.worker.FileTree;

@@ -142,7 +142,12 @@ public final class MachineRequests {
     public void prepareBoot(Preparation machine, boolean waits) throws IOException {
         machine.devices = devices(machine.spec);
         if (machine.hasGuest && machine.source.isColdBoot()) {
-            machine.boot = bootFiles.prepare(machine.spec, machine.directory, () -> waits ? KernelCommandLine.waiting(machine.spec) : KernelCommandLine.of(machine.spec, firstAddress(machine.spec)));
+            machine.boot = bootFiles.prepare(
+                    machine.spec,
+                    machine.directory,
+                    () -> waits
+                            ? KernelCommandLine.waiting(machine.spec)
+                            : KernelCommandLine.of(machine.spec, firstAddress(machine.spec)));
         }
     }
 

@@ -1,22 +1,24 @@
 package dev.stardust.vm.actor;
-import static org.junit.jupiter.api.Assertions.assertSame;
-import static org.junit.jupiter.api.Assertions.assertInstanceOf;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.util.List;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import java.time.Duration;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.concurrent.TimeUnit;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import java.util.concurrent.CompletableFuture;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.actor.BootPlanner.Await;
+import dev.stardust.vm.actor.BootPlanner.Boot;
+import dev.stardust.vm.actor.BootPlanner.Keys;
+import dev.stardust.vm.actor.BootPlanner.Resume;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.HashMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import dev.stardust.vm.actor.BootPlanner.Resume;
-import dev.stardust.vm.actor.BootPlanner.Boot;
-import dev.stardust.vm.actor.BootPlanner.Await;
-import dev.stardust.vm.actor.BootPlanner.Keys;
 
 final class BootPlannerTest {
     private static final Keys WEB = new Keys("web", "kernel");
@@ -30,7 +32,13 @@ final class BootPlannerTest {
     }
 
     private void save(String vm, String key) {
-        cache.put(key, ResolvedSpec.builder().name("boot").disks(List.of()).memory("memory of " + key).build());
+        cache.put(
+                key,
+                ResolvedSpec.builder()
+                        .name("boot")
+                        .disks(List.of())
+                        .memory("memory of " + key)
+                        .build());
         planner.release(vm, key);
     }
 

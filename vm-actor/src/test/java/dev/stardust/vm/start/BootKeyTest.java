@@ -1,23 +1,25 @@
 package dev.stardust.vm.start;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import org.junit.jupiter.api.Test;
-import dev.stardust.vm.catalog.StoredFile;
-import dev.stardust.vm.hotplug.BootHardware;
-import dev.stardust.vm.spec.VolumeMount;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.hotplug.BootHardware;
 import dev.stardust.vm.spec.Boot;
-import java.io.IOException;
+import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.spec.Cpus;
-import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
 import java.util.List;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class BootKeyTest {
     private static final StoredFile KERNEL = new StoredFile("aa", 1, "bb");
@@ -44,7 +46,10 @@ final class BootKeyTest {
     void theKernelBootDependsOnNeitherNameNorImageNorVolume() throws IOException {
         ResolvedSpec other = DB.named("web")
                 .withId("4567")
-                .withSystem(List.of(new ResolvedSpec.Disk("dd", true, DiskLimit.NONE)), new ImageLinux(KERNEL, null, null, "/dev/vda1", "xfs", "/sbin/init", ""), null)
+                .withSystem(
+                        List.of(new ResolvedSpec.Disk("dd", true, DiskLimit.NONE)),
+                        new ImageLinux(KERNEL, null, null, "/dev/vda1", "xfs", "/sbin/init", ""),
+                        null)
                 .withVolumes(List.of(new VolumeMount("uploads", "/srv", true, 4096)));
 
         assertEquals(key(DB), key(other));
@@ -56,7 +61,8 @@ final class BootKeyTest {
 
     @Test
     void anotherMachineOrKernelArgumentNeedsAnotherBoot() throws IOException {
-        for (ResolvedSpec other : List.of(DB.sized(2, 256), DB.sized(1, 512), DB.withVolumes(List.of()), DB.withBoot(boot("nosmt")))) {
+        for (ResolvedSpec other :
+                List.of(DB.sized(2, 256), DB.sized(1, 512), DB.withVolumes(List.of()), DB.withBoot(boot("nosmt")))) {
             assertNotEquals(key(DB), key(other), other.toString());
         }
     }
@@ -67,12 +73,16 @@ final class BootKeyTest {
         assertFalse(BootKey.sharesKernel(DB.toBuilder().strict(true).build()));
         assertFalse(BootKey.sharesKernel(DB.withBoot(boot("stardust.cold"))));
         assertFalse(BootKey.sharesKernel(DB.withExtras(DB.extras().withCd("ee"))));
-        assertFalse(BootKey.sharesKernel(DB.withSystem(DB.disks(), new ImageLinux(KERNEL, KERNEL, null, "/dev/vda", "ext4", "agent", ""), null)));
+        assertFalse(BootKey.sharesKernel(DB.withSystem(
+                DB.disks(), new ImageLinux(KERNEL, KERNEL, null, "/dev/vda", "ext4", "agent", ""), null)));
     }
 
     @ParameterizedTest
     @CsvSource({"2,64", "130,256", "256,256", "1100,1408"})
     void windowsAreRoundedUpAsFarAsTheMemoryAllows(int layersMib, int windowMib) {
-        assertEquals(windowMib, DaxWindows.roundedMib(layersMib, BootHardware.assign(DB, true).extras().hardware()));
+        assertEquals(
+                windowMib,
+                DaxWindows.roundedMib(
+                        layersMib, BootHardware.assign(DB, true).extras().hardware()));
     }
 }

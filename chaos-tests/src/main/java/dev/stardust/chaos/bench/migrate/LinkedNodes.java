@@ -1,6 +1,4 @@
 package dev.stardust.chaos.bench.migrate;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import java.util.Map;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -16,6 +14,7 @@ import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.net.ShapedLink;
 import dev.stardust.cluster.security.Trust;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -28,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 
 /** A cluster of two nodes with default settings, one at each end of a shaped link. */
@@ -88,17 +88,19 @@ final class LinkedNodes {
         Member target = cluster.member(source.name().equals(FIRST) ? SECOND : FIRST);
         List<Path> sourceLogs = keepWorkerLogs(source);
         StageMeter stages = new StageMeter(source, target);
-LinkMeter meter = new LinkMeter(link);
+        LinkMeter meter = new LinkMeter(link);
         String output = run("migrate " + vm + " -o json --to " + target.name() + " " + String.join(" ", options));
         LinkMeter.Cost cost = meter.stop();
-Map<StageMeter.Stage, Double> cpu = stages.stop();
-Migration result = result(output);
+        Map<StageMeter.Stage, Double> cpu = stages.stop();
+        Migration result = result(output);
         boolean onQemu = before.path("hypervisor").asText().startsWith("qemu");
         // With post-copy the target's guest starts without a handover, so no worker logs the event.
         boolean handedOver = !List.of(options).contains("--post-copy");
         long pauseUs = onQemu && handedOver ? QemuPause.us(vm, sourceLogs, target) : result.pausedUs();
-        long pages = result.rounds().stream().mapToLong(round -> round.sent() + round.diskBlocks()).sum();
-return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()), cpu, pages * DirtyBitmap.PAGE_SIZE);
+        long pages = result.rounds().stream()
+                .mapToLong(round -> round.sent() + round.diskBlocks())
+                .sum();
+        return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()), cpu, pages * DirtyBitmap.PAGE_SIZE);
     }
 
     /** Creates hard links, because a worker may exit when its last VM has left. */

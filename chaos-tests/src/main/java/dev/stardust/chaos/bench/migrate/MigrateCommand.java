@@ -47,7 +47,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
         RETURN(Row.RETURN),
         CLONE(Row.CLONE),
         DISTANT(Row.LONG_DISTANCE),
-UNLIMITED(Row.UNLIMITED),
+        UNLIMITED(Row.UNLIMITED),
         VOLUME(null),
         DEDUP(null),
         POSTCOPY(null),

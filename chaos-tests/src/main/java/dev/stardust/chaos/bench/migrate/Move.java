@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench.migrate;
-import java.util.Map;
 
 import java.util.List;
+import java.util.Map;
 
 /**
  * The measurements of one move.
@@ -12,7 +12,8 @@ import java.util.List;
  * @param stages the CPU seconds of Stardust's stages
  * @param dataBytes the size of the pages and blocks that Stardust has sent, before compression
  */
-record Move(LinkMeter.Cost cost, double pauseMs, List<Phase> phases, Map<StageMeter.Stage, Double> stages, long dataBytes) {
+record Move(
+        LinkMeter.Cost cost, double pauseMs, List<Phase> phases, Map<StageMeter.Stage, Double> stages, long dataBytes) {
     Move(LinkMeter.Cost cost, double pauseMs, List<Phase> phases) {
         this(cost, pauseMs, phases, Map.of(), 0);
     }

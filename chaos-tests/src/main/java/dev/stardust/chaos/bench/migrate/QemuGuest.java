@@ -1,7 +1,4 @@
 package dev.stardust.chaos.bench.migrate;
-import java.util.HexFormat;
-import java.security.SecureRandom;
-import java.util.HashMap;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
@@ -18,7 +15,10 @@ import dev.stardust.chaos.report.GuestRunner;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -34,9 +34,9 @@ final class QemuGuest {
     private static final String MEMORY_PORT = "4444";
     private static final String DISK_PORT = "4445";
     private static final String CLIENT = "client";
-private static final String SERVER = "server";
-private static final int KEY_BYTES = 32;
-private static final int STEP_TIMEOUT_S = 120;
+    private static final String SERVER = "server";
+    private static final int KEY_BYTES = 32;
+    private static final int STEP_TIMEOUT_S = 120;
     private static final int STEP_TIMEOUT_MS = STEP_TIMEOUT_S * 1000;
 
     /** The addresses are those of QEMU's user-mode network. */
@@ -50,7 +50,7 @@ private static final int STEP_TIMEOUT_S = 120;
 
     private final LinkedHosts hosts;
     private final int downtimeMs;
-private final boolean tls;
+    private final boolean tls;
     private final List<String> machine = new ArrayList<>();
     private Namespace host;
     private Path backingFile;
@@ -61,7 +61,7 @@ private final boolean tls;
 
     /** Boots the guest on the first host. */
     QemuGuest(LinkedHosts hosts, GuestImage image, int downtimeMs, boolean tls) throws IOException {
-this.tls = tls;
+        this.tls = tls;
         this.hosts = hosts;
         this.downtimeMs = downtimeMs;
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
@@ -90,9 +90,11 @@ this.tls = tls;
     private void addTlsKeys() throws IOException {
         byte[] key = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(key);
-        Files.writeString(hosts.directory().resolve("keys.psk"), "qemu:" + HexFormat.of().formatHex(key) + "\n");
+        Files.writeString(
+                hosts.directory().resolve("keys.psk"), "qemu:" + HexFormat.of().formatHex(key) + "\n");
         for (String side : List.of(CLIENT, SERVER)) {
-            machine.addAll(List.of("-object", "tls-creds-psk,id=" + side + ",endpoint=" + side + ",dir=" + hosts.directory()));
+            machine.addAll(
+                    List.of("-object", "tls-creds-psk,id=" + side + ",endpoint=" + side + ",dir=" + hosts.directory()));
         }
     }
 
@@ -145,7 +147,8 @@ this.tls = tls;
         QemuPeer target = launch(to, targetOverlay, "-incoming", "defer");
         setting.apply(running, downtimeMs);
         setting.apply(target, downtimeMs);
-        Map<String, Object> server = new HashMap<>(Map.of("addr", Map.of("type", "inet", "data", Map.of("host", to.address(), "port", DISK_PORT))));
+        Map<String, Object> server = new HashMap<>(
+                Map.of("addr", Map.of("type", "inet", "data", Map.of("host", to.address(), "port", DISK_PORT))));
         if (tls) {
             server.put("tls-creds", SERVER);
             running.execute("migrate-set-parameters", Map.of("tls-creds", CLIENT));
@@ -156,8 +159,10 @@ this.tls = tls;
         target.execute("migrate-incoming", Map.of("uri", memoryUri));
         long startedMs = meter.elapsedMs();
 
-        String diskUri = tls ? "json:{'driver':'raw','file':{'driver':'nbd','export':'%s','tls-creds':'%s','server':{'type':'inet','host':'%s','port':'%s'}}}".formatted(DISK, CLIENT, to.address(), DISK_PORT)
-        : "nbd://" + to.address() + ":" + DISK_PORT + "/" + DISK;
+        String diskUri = tls
+                ? "json:{'driver':'raw','file':{'driver':'nbd','export':'%s','tls-creds':'%s','server':{'type':'inet','host':'%s','port':'%s'}}}"
+                        .formatted(DISK, CLIENT, to.address(), DISK_PORT)
+                : "nbd://" + to.address() + ":" + DISK_PORT + "/" + DISK;
         running.execute(
                 "drive-mirror",
                 Map.of("device", DISK, "target", diskUri, "format", "raw", "mode", "existing", "sync", "top"));

@@ -1,21 +1,20 @@
 package dev.stardust.chaos.bench.migrate;
-import java.util.Collection;
-import java.util.LinkedHashMap;
-import java.util.stream.Collectors;
 
-import dev.stardust.chaos.net.ShapedLink.Shape;
 import dev.stardust.chaos.report.Report;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Migrates the Debian guest while it serves a client, with Stardust and with each setting of QEMU. */
@@ -48,13 +47,15 @@ final class RealGuestPart {
 
     /** Returns whether all of Stardust's moves succeeded. A failure of QEMU is only reported. */
     boolean measure(int rounds, boolean withStardust, boolean withQemu, Report report) {
-        Collection<List<Row>> groups = rows.stream().collect(Collectors.groupingBy(Row::link, LinkedHashMap::new, Collectors.toList())).values();
-for (int round = 0; round < rounds; round++) {
+        Collection<List<Row>> groups = rows.stream()
+                .collect(Collectors.groupingBy(Row::link, LinkedHashMap::new, Collectors.toList()))
+                .values();
+        for (int round = 0; round < rounds; round++) {
             for (List<Row> group : groups) {
-                if ( withStardust) {
+                if (withStardust) {
                     measureStardust(group);
                 }
-                if ( withQemu) {
+                if (withQemu) {
                     measureQemu(group);
                 }
             }
@@ -71,14 +72,12 @@ for (int round = 0; round < rounds; round++) {
             report.add(results.comparison());
         }
         report.add(results.profile());
-results.stages().ifPresent(report::add);
+        results.stages().ifPresent(report::add);
         if (!remarks.isEmpty()) {
             report.add("- " + String.join("\n- ", remarks));
         }
         return !stardustFailed;
     }
-
-
 
     /** Uses a new cluster, so that the target of the first move has only the image. */
     private void measureStardust(List<Row> group) {
@@ -122,9 +121,8 @@ results.stages().ifPresent(report::add);
     private void measureQemu(List<Row> group) {
         Deque<QemuRun> runs = new ArrayDeque<>();
         for (boolean hasDisk : List.of(false, true)) {
-            List<Row> served = group.stream()
-                    .filter(row -> hasDisk != row.isFirst())
-                    .toList();
+            List<Row> served =
+                    group.stream().filter(row -> hasDisk != row.isFirst()).toList();
             if (!served.isEmpty()) {
                 Stream.of(QemuSetting.values()).forEach(setting -> runs.add(new QemuRun(served, setting, hasDisk)));
             }

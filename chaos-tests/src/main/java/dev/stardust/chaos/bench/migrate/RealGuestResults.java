@@ -106,8 +106,11 @@ final class RealGuestResults {
 
     /** Returns the CPU time of each stage of a first move, and the cores that the stage would need on faster links. */
     Optional<ReportTable> stages() {
-        ReportTable table = new ReportTable("", "stage", "CPU s", "s for each GB", "cores at 10 Gbit/s", "at 25 Gbit/s");
-        List<Row> rows = moves.keySet().stream().filter(row -> row.isFirst() && moves.get(row).containsKey(STARDUST)).toList();
+        ReportTable table =
+                new ReportTable("", "stage", "CPU s", "s for each GB", "cores at 10 Gbit/s", "at 25 Gbit/s");
+        List<Row> rows = moves.keySet().stream()
+                .filter(row -> row.isFirst() && moves.get(row).containsKey(STARDUST))
+                .toList();
         for (Row row : rows) {
             List<Move> all = moves.get(row).get(STARDUST);
             double gigabytes = median(all, move -> move.dataBytes() / 1e9);
@@ -115,7 +118,13 @@ final class RealGuestResults {
             for (StageMeter.Stage stage : StageMeter.Stage.values()) {
                 double cpu = median(all, move -> move.stages().getOrDefault(stage, 0.0));
                 double perGigabit = cpu / gigabytes / Byte.SIZE;
-                table.row(name, stage.label, format("%.1f", cpu), format("%.2f", cpu / gigabytes), format("%.1f", 10 * perGigabit), format("%.1f", 25 * perGigabit));
+                table.row(
+                        name,
+                        stage.label,
+                        format("%.1f", cpu),
+                        format("%.2f", cpu / gigabytes),
+                        format("%.1f", 10 * perGigabit),
+                        format("%.1f", 25 * perGigabit));
                 name = "";
             }
         }

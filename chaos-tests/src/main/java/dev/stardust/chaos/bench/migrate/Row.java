@@ -1,4 +1,5 @@
 package dev.stardust.chaos.bench.migrate;
+
 import dev.stardust.chaos.net.ShapedLink.Shape;
 
 /** A situation in which Stardust is compared with QEMU, and the highest acceptable ratios to QEMU. */
@@ -9,7 +10,7 @@ enum Row {
     /** The target has run a clone of the snapshot, and so has its memory as a file. */
     UNPACKED_CLONE("1 Gbit/s, clone, unpacked snapshot", 0.8, true),
     LONG_DISTANCE("100 Mbit/s, 50 ms, 0.1% loss", 1.0, false),
-UNLIMITED("unlimited link, first move", 1.0, false);
+    UNLIMITED("unlimited link, first move", 1.0, false);
 
     final String label;
     final double maxRatio;
@@ -23,7 +24,7 @@ UNLIMITED("unlimited link, first move", 1.0, false);
         this.comparesBytes = comparesBytes;
     }
 
-Shape link() {
+    Shape link() {
         return this == LONG_DISTANCE ? Shape.LONG_DISTANCE : this == UNLIMITED ? Shape.UNLIMITED : Shape.GIGABIT;
     }
 

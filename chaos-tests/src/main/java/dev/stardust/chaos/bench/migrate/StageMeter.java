@@ -1,20 +1,21 @@
 package dev.stardust.chaos.bench.migrate;
+
 import dev.stardust.cluster.background.Background;
-import java.nio.charset.StandardCharsets;
-import java.util.stream.Stream;
-import java.util.stream.Collectors;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.HashMap;
 import dev.stardust.cluster.background.Lane;
-import java.io.IOException;
-import java.util.Objects;
-import java.util.Map;
-import java.io.File;
-import java.util.EnumMap;
-import java.util.regex.Pattern;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Measures the CPU time of each stage of a migration, by the names of the nodes' and workers' threads. */
 final class StageMeter {

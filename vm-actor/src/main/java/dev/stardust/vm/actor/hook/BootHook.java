@@ -5,11 +5,9 @@ import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.BootKey;
 import dev.stardust.vm.start.Preparation;
 import java.io.IOException;
 import java.util.List;
-import java.util.Optional;
 
 /** Boot files, cached boots, and the spare guests that are prepared from them. The key of a boot covers what earlier hooks configure. */
 record BootHook(HostServices host) implements VmHook {
@@ -21,13 +19,13 @@ record BootHook(HostServices host) implements VmHook {
     @Override
     public void prepare(Preparation machine) throws IOException {
         host.requests().prepareBoot(machine, host.boots().savesKernel(machine.spec.name()));
-host.boots().adopt(machine.spec);
+        host.boots().adopt(machine.spec);
     }
 
     @Override
     public void removeLeftovers(List<VmRecord> running) throws IOException {
         running.forEach(vm -> host.boots().adopt(vm.spec()));
-host.spareLinks().load();
+        host.spareLinks().load();
     }
 
     @Override

@@ -92,8 +92,10 @@ record SavedMemoryHook(HostServices host) implements VmHook {
         evictUnused();
     }
 
-/** A stopped VM fetches its saved memory again, if it still needs it. */
+    /** A stopped VM fetches its saved memory again, if it still needs it. */
     private void evictUnused() throws IOException {
-        host.memories().evict(() -> usedBy(host.records().all().values().stream().filter(vm -> !vm.state().rests())));
+        host.memories()
+                .evict(() -> usedBy(host.records().all().values().stream()
+                        .filter(vm -> !vm.state().rests())));
     }
 }

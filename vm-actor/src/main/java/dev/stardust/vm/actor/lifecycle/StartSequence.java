@@ -68,7 +68,7 @@ final class StartSequence {
     /** Returns the record for a new run. A VM that has run before boots from its disks. */
     VmRecord newRun(VmRecord record) {
         note = "";
-        
+
         return disksWritten ? record.withSpec(record.spec().booting()) : record;
     }
 
@@ -93,10 +93,9 @@ final class StartSequence {
     CompletionStage<VmCommand.Booted> start(VmRecord record) {
         CompletionStage<Void> released = machine.takeReleased();
         // Save the new record only after the old disks and networks are gone, so that a crash never pairs it with them.
-        CompletionStage<VmRecord> begun = writer.idle()
-                .thenCompose(done -> released)
-                .thenCompose(done -> host.begin(record, !disksWritten));
-attempt = begun.toCompletableFuture();
+        CompletionStage<VmRecord> begun =
+                writer.idle().thenCompose(done -> released).thenCompose(done -> host.begin(record, !disksWritten));
+        attempt = begun.toCompletableFuture();
         boolean reset = resetsVolumes;
         resetsVolumes = false;
         CompletionStage<Void> saved = begun.thenCompose(host::save)

@@ -136,9 +136,7 @@ final class VmExport {
         try {
             disks.freeze();
             return new Taken(
-                    freeze(args).layers(),
-                    new byte[0],
-                    TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+                    freeze(args).layers(), new byte[0], TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
         } finally {
             disks.thaw();
         }

@@ -40,7 +40,8 @@ public final class QemuDriver extends HypervisorDriver {
     @Override
     protected CompletionStage<Optional<RemoteMachine>> takeSpare(PlacedVm vm, Restore source) {
         ResolvedSpec spec = vm.spec();
-        boolean eligible = source.isCachedBoot() && !source.mountsDisks()
+        boolean eligible = source.isCachedBoot()
+                && !source.mountsDisks()
                 && node.hypervisors().emulates(spec)
                 && !spec.strict()
                 && !node.requests().mergesPages() // A spare may be mergeable although this VM must not be.
