@@ -111,7 +111,7 @@ class DaxWindowsTest {
     }
 
     private ResolvedSpec booted(ResolvedSpec vm) {
-        return windows.assign(BootHardware.assign(vm, true));
+        return windows.assign(BootHardware.assign(vm, true), false);
     }
 
     @Test
