@@ -71,7 +71,10 @@ class PortableBootTest {
         Set<String> boots = new HashSet<>();
         String image = "busybox";
         for (String version : List.of("rebuilt-1", "rebuilt-2", "rebuilt-3")) {
-            pair.run("-d", "--name", "rebuilt", image, "sleep", "1000").ok();
+            // A guest of this size gets a copy of the cached boot.
+            String memory = image.equals("busybox") ? "256MiB" : "1100MiB";
+            pair.run("-d", "--name", "rebuilt", "-m", memory, image, "sleep", "1000")
+                    .ok();
             if (!image.equals("busybox")) {
                 boots.add(identity(pair, "rebuilt").get(0));
                 assertEquals(image + "\n", pair.shell("rebuilt", "test -e /sys/block/pmem0/pmem0p2 && cat /version"));

@@ -103,7 +103,7 @@ public final class HostServices implements SpareMachines.Host {
         moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
         requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
-        boots.useAddresses(requests::firstAddress);
+        boots.use(requests);
         drivers = new Drivers(this);
     }
 

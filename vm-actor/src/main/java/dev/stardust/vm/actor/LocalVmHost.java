@@ -163,7 +163,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<RemoteMachine> boot(VmRecord record) {
-        return start(record, StartSource.of(record.spec()));
+        return start(record, services.boots.sourceOf(record));
     }
 
     @Override

@@ -14,6 +14,7 @@ import dev.stardust.vm.start.BootCache;
 import dev.stardust.vm.start.BootKey;
 import dev.stardust.vm.start.HypervisorChoice;
 import dev.stardust.vm.start.KernelCommandLine;
+import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.time.Duration;
@@ -24,6 +25,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -38,6 +40,12 @@ import org.slf4j.LoggerFactory;
 public final class SavedBoots {
     private static final Logger LOG = LoggerFactory.getLogger(SavedBoots.class);
     private static final Duration PATIENCE = Duration.ofMinutes(1);
+
+    /**
+     * A larger guest gets a copy of its kernel boot. Sharing would save little of its memory, and a private mapping has no
+     * huge pages and makes snapshots and migrations more expensive.
+     */
+    private static final int MAX_SHARING_MIB = 1024;
 
     private final Catalog catalog;
     private final BootCache cache;
@@ -57,12 +65,17 @@ public final class SavedBoots {
     private Function<String, Optional<RemoteMachine>> machines = vm -> Optional.empty();
     private volatile Consumer<HostActor.BackgroundRequest> queues = HostActor.BackgroundRequest::refuse;
     private volatile Function<ResolvedSpec, String> addresses = vm -> null;
+    private volatile BooleanSupplier mergesPages = () -> false;
 
     private static final class Start {
         final Keys keys;
         final Set<String> saving = ConcurrentHashMap.newKeySet();
         volatile VmRecord record;
         volatile BootPlanner.Plan plan;
+
+        /** Null unless the VM resumes a cached boot. */
+        volatile StartSource source;
+
         volatile CompletionStage<Void> kernelSaved = CompletableFuture.completedStage(null);
 
         Start(Keys keys) {
@@ -116,9 +129,10 @@ public final class SavedBoots {
         queues = host;
     }
 
-    /** Sets the lookup of the IP configuration of a VM's first interface. */
-    void useAddresses(Function<ResolvedSpec, String> lookup) {
-        addresses = lookup;
+    /** Sets the lookup of the IP configuration of a VM's first interface, and of whether KSM is on. */
+    void use(MachineRequests requests) {
+        addresses = requests::firstAddress;
+        mergesPages = requests::mergesPages;
     }
 
     /** Returns whether a VM that is about to boot gets a kernel boot. Internal: not part of the supported API. */
@@ -158,7 +172,11 @@ public final class SavedBoots {
                     "VM {} resumes from a cached boot of its {}",
                     cold.name(),
                     boot.key().equals(start.keys.image()) ? "image" : "kernel");
-            start.record = cold.withSpec(cold.spec().booted(boot.key(), boot.saved()));
+            ResolvedSpec resumed = cold.spec().booted(boot.key(), boot.saved());
+            start.source = StartSource.of(resumed);
+            boolean copies =
+                    start.source.mountsDisks() && resumed.memoryMib() > MAX_SHARING_MIB && !mergesPages.getAsBoolean();
+            start.record = cold.withSpec(copies ? cold.spec().on(resumed.hypervisor()) : resumed);
         }
         return start.record;
     }
@@ -176,6 +194,12 @@ public final class SavedBoots {
                                 ? afterEqualBoots(plan(start, vm))
                                 : CompletableFuture.completedStage(vm),
                         Background.shared().executor("cached-boot"));
+    }
+
+    /** Returns where the machine of a record from {@link #begin} gets its state. */
+    StartSource sourceOf(VmRecord vm) {
+        Start start = starts.get(vm.name());
+        return start == null || start.source == null ? StartSource.of(vm.spec()) : start.source;
     }
 
     /** Makes the VM's next start a cold boot. */
@@ -258,7 +282,10 @@ public final class SavedBoots {
         CompletionStage<Void> added = machine.isEmpty()
                 ? CompletableFuture.completedStage(null)
                 : catalog.holding(() -> snapshot(start.record.withSpec(spec), machine.get(), resumed)
-                        .thenCompose(saved -> add(key, saved)));
+                                .thenCompose(saved -> add(key, saved)))
+                        // The waiting VMs read this node's copy of the cluster state.
+                        .thenCompose(committed -> catalog.current())
+                        .thenAccept(visible -> {});
         return added.handle((done, failure) -> {
             resumed.complete(null);
             planner.release(vm, key);

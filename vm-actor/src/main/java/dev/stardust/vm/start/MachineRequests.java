@@ -123,7 +123,7 @@ public final class MachineRequests {
             removeSockets(folder);
         }
         features.prepare(machine);
-        return request(
+        CreateMachine request = request(
                 vm,
                 machine.boot,
                 machine.memory,
@@ -132,6 +132,7 @@ public final class MachineRequests {
                 machine.devices,
                 source instanceof StartSource.IncomingMigration migration ? migration.tag() : "",
                 hasGuest && mergesPages() && Ksm.suits(vm.spec()));
+        return machine.copiesMemory() ? request.toBuilder().copiesBase(true).build() : request;
     }
 
     /**

@@ -61,4 +61,9 @@ public final class Preparation {
     public boolean isAlone() {
         return MachineRequests.isAlone(devices, spec);
     }
+
+    /** Whether the machine resumes from saved memory that its spec does not name, and so needs a copy of it. */
+    public boolean copiesMemory() {
+        return source instanceof StartSource.Restore && StartSource.of(spec).isColdBoot();
+    }
 }

@@ -39,6 +39,7 @@ import java.util.stream.IntStream;
  * @param container whether the machine is a container, whose shim the node starts
  * @param ksm true if KSM may merge the guest's pages, otherwise null
  * @param agent true if the node sets the guest's wall clock through its agent, otherwise null
+ * @param copiesBase true if the RAM starts as a copy of {@code base}, and the machine then has no base; otherwise null
  */
 @RunsIn(BOTH)
 public record CreateMachine(
@@ -58,7 +59,8 @@ public record CreateMachine(
         @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window,
         @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY) boolean container,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean ksm,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean agent) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean agent,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean copiesBase) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -101,7 +103,7 @@ public record CreateMachine(
             String tag) {
         this(
                 vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, null, null, null, false,
-                null, null);
+                null, null, null);
     }
 
     /** Creates a request for Stardust's own VMM. */
@@ -228,7 +230,8 @@ public record CreateMachine(
                 .window(window)
                 .container(container)
                 .ksm(ksm)
-                .agent(agent);
+                .agent(agent)
+                .copiesBase(copiesBase);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -250,6 +253,7 @@ public record CreateMachine(
         private boolean container;
         private Boolean ksm;
         private Boolean agent;
+        private Boolean copiesBase;
 
         private Builder() {}
 
@@ -328,6 +332,11 @@ public record CreateMachine(
             return this;
         }
 
+        public Builder copiesBase(Boolean value) {
+            copiesBase = value;
+            return this;
+        }
+
         public Builder agent(Boolean value) {
             agent = value;
             return this;
@@ -356,7 +365,8 @@ public record CreateMachine(
                     window,
                     container,
                     ksm,
-                    agent);
+                    agent,
+                    copiesBase);
         }
     }
 }

@@ -9,6 +9,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.DeviceReport;
+import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineListener;
@@ -174,6 +175,17 @@ final class MachineOps implements AutoCloseable {
     }
 
     private HostedMachine build(CreateMachine spec) throws IOException {
+        if (spec.copiesBase() != null) {
+            HostedMachine machine =
+                    build(spec.toBuilder().base(null).copiesBase(null).build());
+            try {
+                BaseCopy.fill(machine.machineAs(LocalMachine.class), spec.base());
+                return machine;
+            } catch (IOException | RuntimeException e) {
+                machine.destroy().join();
+                throw e;
+            }
+        }
         // Phase changes before the factory returns are dropped: the node does not know the machine yet.
         AtomicReference<HostedMachine> hosted = new AtomicReference<>();
         hosted.set(new HostedMachine(spec, factory.create(spec, new EventForwarder(hosted), events)));

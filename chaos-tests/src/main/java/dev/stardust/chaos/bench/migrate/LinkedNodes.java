@@ -97,9 +97,7 @@ final class LinkedNodes {
         // With post-copy the target's guest starts without a handover, so no worker logs the event.
         boolean handedOver = !List.of(options).contains("--post-copy");
         long pauseUs = onQemu && handedOver ? QemuPause.us(vm, sourceLogs, target) : result.pausedUs();
-        long pages = result.rounds().stream()
-                .mapToLong(round -> round.sent() + round.diskBlocks())
-                .sum();
+        long pages = result.rounds().stream().mapToLong(round -> round.sent()).sum();
         return new Move(cost, pauseUs / 1e3, phases(result, cost.ms()), cpu, pages * DirtyBitmap.PAGE_SIZE);
     }
 

@@ -10,7 +10,7 @@ import java.util.Map;
  * @param pauseMs how long the guest was paused
  * @param phases the parts of the move, as Stardust or QEMU reports them
  * @param stages the CPU seconds of Stardust's stages
- * @param dataBytes the size of the pages and blocks that Stardust has sent, before compression
+ * @param dataBytes the size of the pages that Stardust has sent, before compression
  */
 record Move(
         LinkMeter.Cost cost, double pauseMs, List<Phase> phases, Map<StageMeter.Stage, Double> stages, long dataBytes) {

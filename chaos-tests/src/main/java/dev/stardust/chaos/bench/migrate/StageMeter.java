@@ -11,33 +11,37 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Measures the CPU time of each stage of a migration, by the names of the nodes' and workers' threads. */
 final class StageMeter {
-    /** A thread's time is lost when its process exits, and a pooled thread changes its name, so they are sampled. */
-    private static final int SAMPLE_MS = 250;
+    /** A thread's time is lost when its process exits, so it is sampled. A pooled thread keeps its last stage. */
+    private static final int SAMPLE_MS = 1_000;
+
+    /** Aeron names this thread after its directory. */
+    private static final String DRIVER = "/";
 
     enum Stage {
         SCAN("source: copy, hash and encode", true, "scan-pages", "send-"),
         COMPRESS("source: compress", true, "compress"),
         ENCRYPT("source: encrypt", true, "page-link"),
-        SEND("source: Aeron and UDP", true, "aeron", "[driver"),
-        RECEIVE("target: Aeron and UDP", false, "aeron", "[driver"),
+        SEND("source: Aeron and UDP", true, DRIVER),
+        RECEIVE("target: Aeron and UDP", false, DRIVER),
         APPLY("target: decrypt, decompress and apply", false, "recv-", "decompress");
 
         final String label;
         private final boolean onSource;
-        private final String threads;
+
+        @SuppressWarnings("ImmutableEnumChecker") // List.of is immutable.
+        private final List<String> threads;
 
         Stage(String label, boolean onSource, String... threadPrefixes) {
             this.label = label;
             this.onSource = onSource;
-            threads = Stream.of(threadPrefixes).map(Pattern::quote).collect(Collectors.joining("|", "(", ").*"));
+            threads = List.of(threadPrefixes);
         }
     }
 
@@ -46,6 +50,7 @@ final class StageMeter {
 
     private final Member target;
     private final Map<String, Long> seenNs = new HashMap<>();
+    private final Map<String, Stage> lastStages = new HashMap<>();
     private final Map<Stage, Double> seconds = new EnumMap<>(Stage.class);
     private final Lane sampler = Background.shared().lane("stage-meter");
 
@@ -86,9 +91,13 @@ final class StageMeter {
             long ns = (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * 10_000_000;
             long before = Objects.requireNonNullElse(seenNs.put(thread.toString(), ns), 0L);
             for (Stage stage : Stage.values()) {
-                if (ns > before && stage.onSource == onSource && name.matches(stage.threads)) {
-                    seconds.merge(stage, (ns - before) / 1e9, Double::sum);
+                if (stage.onSource == onSource && stage.threads.stream().anyMatch(name::startsWith)) {
+                    lastStages.put(thread.toString(), stage);
                 }
+            }
+            Stage stage = lastStages.get(thread.toString());
+            if (stage != null && ns > before) {
+                seconds.merge(stage, (ns - before) / 1e9, Double::sum);
             }
         } catch (IOException e) {
             seenNs.remove(thread.toString()); // The thread has exited.

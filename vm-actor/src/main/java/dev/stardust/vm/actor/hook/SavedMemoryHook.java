@@ -42,7 +42,7 @@ record SavedMemoryHook(HostServices host) implements VmHook {
         if (machine.source instanceof StartSource.Wake wake) {
             machine.memory = wake.memory();
         } else if (machine.source instanceof StartSource.Restore restore) {
-            machine.memory = machine.loadsLazily
+            machine.memory = machine.loadsLazily && !machine.copiesMemory()
                     ? memories.lazyMemory(restore.saved(), machine.directory, machine.isAlone())
                     : memories.memory(restore.saved());
         } else if (machine.source instanceof StartSource.IncomingMigration migration) {
