@@ -1,5 +1,6 @@
 package dev.stardust.chaos.soak;
 
+import dev.stardust.ops.demo.ProcessTable;
 import static dev.stardust.chaos.ToolException.require;
 import static dev.stardust.chaos.soak.LedgerGuest.VM;
 
@@ -62,12 +63,18 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
     private int kills = 20;
 
     @Option(
+            names = "--restarts",
+            paramLabel = "N",
+            description = "First restart the VM N times from its cached boot, every other time by a kill (default: 0).")
+    private int restarts;
+
+    @Option(
             names = "--seed",
             paramLabel = "N",
             description = "Choose the victims and times with this seed (default: 1).")
     private long seed = 1;
 
-    private final ReportTable rounds = new ReportTable("kill", "victim", "acknowledged rows", "until new commits, s");
+    private final ReportTable rounds = new ReportTable("round", "victim", "acknowledged rows", "until new commits, s");
     private DatabaseCluster cluster;
 
     @Override
@@ -80,17 +87,27 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         if (kills < 1) {
             throw new ToolException(ToolException.USAGE, "--kills must be at least 1");
         }
+        if (restarts < 0 || (restarts > 0 && runtime != GuestKind.VM)) {
+            throw new ToolException(ToolException.USAGE, "--restarts must not be negative, and needs --runtime vm");
+        }
         if (!ProcessUser.isRoot()) {
             throw new ToolException(ToolException.REFUSED, "soak postgres builds an image: run it with sudo");
         }
         String kind = runtime.name().toLowerCase(Locale.ROOT);
-        String command = "./stardust soak postgres --runtime %s --kills %d --seed %d".formatted(kind, kills, seed);
+        String command = "./stardust soak postgres --runtime %s --kills %d --restarts %d --seed %d"
+                .formatted(kind, kills, restarts, seed);
         Report report = new Report("soak-postgres", "PostgreSQL under kills", command, System.out)
                 .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
             cluster = DatabaseCluster.start(teardown);
             startDatabase(kind);
             SplittableRandom random = new SplittableRandom(seed);
+            String boot = restarts == 0 ? null : kernelBoot();
+            for (int restart = 1; restart <= restarts; restart++) {
+                TimeUnit.MILLISECONDS.sleep(random.nextInt(MAX_DELAY_MS));
+                restart(restart);
+                require(kernelBoot().equals(boot), "restart " + restart + " did not resume the cached boot");
+            }
             // Every kind of victim takes its turn, so that a few kills cover them all.
             for (int kill = 1; kill <= kills; kill++) {
                 ThreeNodes.awaitProtected(cluster.nodes(), VM);
@@ -100,6 +117,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
                         kill,
                         choose(kinds.get(kill <= kinds.size() ? kill - 1 : random.nextInt(kinds.size())), random));
             }
+            require(boot == null || kernelBoot().equals(boot), "a failover did not resume the cached boot");
             cluster.awaitHealthy(VM);
             LedgerGuest.verify(cluster::run);
             report.add("The guest runs on "
@@ -121,6 +139,43 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         cluster.awaitHealthy(VM);
     }
 
+    /** The time at which the kernel started init identifies the boot that a guest descends from. */
+    private String kernelBoot() {
+        return cluster.run("exec " + VM + " grep -m1", "Run /init", "/dev/kmsg");
+    }
+
+    private void restart(int number) {
+        Member host = cluster.hostOf(VM);
+        long resumed = LedgerGuest.resumed(log(host));
+        boolean killed = number % 2 == 1;
+        long beganNs = System.nanoTime();
+        if (killed) {
+            killGuest(host);
+        }
+        long acknowledged = LedgerGuest.committed(log(host));
+        if (!killed) {
+            cluster.run("restart " + VM);
+        }
+        LocalCluster.await(
+                "PostgreSQL runs again", DatabaseCluster.TIMEOUT_MS, () -> LedgerGuest.resumed(log(host)) > resumed);
+        long kept = LedgerGuest.resumed(log(host));
+        LedgerGuest.requireKept(acknowledged, kept);
+        awaitNewRows(host, kept);
+        addRound("restart " + number, killed ? "guest" : "none", acknowledged, beganNs);
+    }
+
+    private void killGuest(Member host) {
+        List<Integer> emulators = ProcessTable.inFolder("qemu-system", host.vmFolder(VM));
+        long pid = emulators.isEmpty() ? cluster.get("/vms/" + VM).path("workerPid").asLong() : emulators.get(0);
+        ProcessHandle.of(pid).orElseThrow().destroyForcibly();
+    }
+
+    private void addRound(String name, String victim, long acknowledged, long beganNs) {
+        String seconds = String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9);
+        System.out.println(name + ": new commits after " + seconds + " s");
+        rounds.row(name, victim, Long.toString(acknowledged), seconds);
+    }
+
     private Member choose(Victim kind, SplittableRandom random) {
         return switch (kind) {
             case HOST -> cluster.hostOf(VM);
@@ -139,8 +194,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         long acknowledged = LedgerGuest.committed(log(host));
         require(acknowledged > 0, "the log on " + host.name() + " shows no commit");
         awaitNewRows(victim.equals(host) ? awaitHeir(victim, acknowledged) : host, acknowledged);
-        String seconds = String.format(Locale.ROOT, "%.1f", (System.nanoTime() - beganNs) / 1e9);
-        rounds.row(Integer.toString(kill), role, Long.toString(acknowledged), seconds);
+        addRound("kill " + kill, role, acknowledged, beganNs);
         cluster.revive(victim);
         LocalCluster.await(
                 victim.name() + " has given up the guest",

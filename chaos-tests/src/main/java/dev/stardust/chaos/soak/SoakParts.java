@@ -88,7 +88,7 @@ final class SoakParts {
                 SoakPart.of("link", "soak link"),
                 SoakPart.of("churn", "soak churn"),
                 SoakPart.of("postgres", "soak postgres"),
-                SoakPart.of("postgres-vm", "soak postgres --runtime vm --kills 4"),
+                SoakPart.of("postgres-vm", "soak postgres --runtime vm --kills 4 --restarts 20"),
                 SoakPart.of("chaos", "chaos")));
         parts.addAll(testParts(home));
         parts.addAll(kvmParts());

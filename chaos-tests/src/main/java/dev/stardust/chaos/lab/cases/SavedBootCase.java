@@ -18,7 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Tests cached boot on KVM. The first VM of an image boots normally, the second starts from the image boot, and the
- * third is a clone. The fourth has a larger disk, and starts from the kernel boot. All must share a worker, yet have their own host name, addresses and random numbers.
+ * third is a clone. The fourth has a larger disk, and starts from the kernel boot. All must share a worker, yet have
+ * their own host name, addresses and random numbers.
  */
 final class SavedBootCase implements LinuxCase {
     private static final int LOOK_MS = 500;
