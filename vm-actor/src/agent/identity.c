@@ -292,6 +292,16 @@ static const char *become_copy(const char *id, const char *name) {
     return NULL;
 }
 
+static bool has_word(const char *name, const char *value) {
+    const char *word = cmdline_word(name);
+    return word != NULL && value != NULL && strcmp(word, value) == 0;
+}
+
+/* A node of version 0.3 takes the guest of a kernel boot for a copy, and gives it the identity that it booted with. */
+static bool booted_as(const char *id, const char *name) {
+    return given[0] == 0 && has_word("stardust.wait", "") && has_word("stardust.id", id) && has_word("stardust.host", name);
+}
+
 void identity_renew(const struct frame *frame) {
     char *id = text_field(frame, T_VALUE);
     char *name = text_field(frame, T_NAME);
@@ -303,7 +313,7 @@ void identity_renew(const struct frame *frame) {
         wrong = "cannot reseed the random number generator";
     } else if (id == NULL) {
         hold_became(LIFE_RESTORED);
-    } else if (strcmp(id, given) != 0) {
+    } else if (strcmp(id, given) != 0 && !booted_as(id, name)) {
         wrong = become_copy(id, name);
     }
     if (wrong != NULL) {

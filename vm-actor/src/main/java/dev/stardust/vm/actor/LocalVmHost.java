@@ -162,6 +162,11 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     @Override
+    public void stopAwaitingBoot(String vm) {
+        services.boots.stopWaiting(vm);
+    }
+
+    @Override
     public CompletionStage<RemoteMachine> boot(VmRecord record) {
         return start(record, services.boots.sourceOf(record));
     }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import java.util.concurrent.TimeUnit;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.actor.BootPlanner.Keys;
@@ -70,6 +71,10 @@ public final class SavedBoots {
     private static final class Start {
         final Keys keys;
         final Set<String> saving = ConcurrentHashMap.newKeySet();
+        
+        /** Ends the wait for other VMs' boots. */
+        final CompletableFuture<Void> impatient = new CompletableFuture<>();
+
         volatile VmRecord record;
         volatile BootPlanner.Plan plan;
 
@@ -137,7 +142,8 @@ public final class SavedBoots {
 
     /** Returns whether a VM that is about to boot gets a kernel boot. Internal: not part of the supported API. */
     public boolean sharesKernel(ResolvedSpec vm) {
-        return used && BootKey.sharesKernel(vm) && catalog.now().allHaveLevel(HostEntry.BOOT_LEVEL);
+        // A host that is down counts too, because the VM may later migrate to it.
+        return used && BootKey.sharesKernel(vm) && catalog.now().hosts().values().stream().allMatch(host -> host.level() >= HostEntry.BOOT_LEVEL);
     }
 
     /**
@@ -188,12 +194,22 @@ public final class SavedBoots {
             return CompletableFuture.completedStage(vm);
         }
         LOG.info("VM {} waits for the boot of an equal VM", vm.name());
-        return wait.boot()
+        return start.impatient
+                .completeOnTimeout(null, PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .acceptEither(wait.boot().thenRun(() -> {}), over -> {})
                 .thenComposeAsync(
                         over -> starts.get(vm.name()) == start
                                 ? afterEqualBoots(plan(start, vm))
                                 : CompletableFuture.completedStage(vm),
                         Background.shared().executor("cached-boot"));
+    }
+
+    /** Lets a VM that waits for the boot of an equal one continue at once. */
+    void stopWaiting(String vm) {
+        Start start = starts.get(vm);
+        if (start != null) {
+            start.impatient.complete(null);
+        }
     }
 
     /** Returns where the machine of a record from {@link #begin} gets its state. */

@@ -139,4 +139,7 @@ public interface VmHost {
 
     /** Makes the VM's next start boot its kernel. Internal: not part of the supported API. */
     default void skipCachedBoot(String vm) {}
+
+    /** Ends a start's wait for the boot of an equal VM. Internal: not part of the supported API. */
+    default void stopAwaitingBoot(String vm) {}
 }

@@ -104,6 +104,7 @@ public record LifecycleOperations(VmContext vm) {
         Consumer<VmReply> once = once(reply);
         if (vm.state() == VmState.STARTING) {
             transitions().stopAfterStart(cause);
+            vm.services.host().stopAwaitingBoot(vm.name);
             if (!graceful) {
                 vm.after(CANCELLED_START_WAIT, () -> {
                     if (vm.state() == VmState.STARTING) {
@@ -162,6 +163,7 @@ public record LifecycleOperations(VmContext vm) {
         }
         if (vm.state() == VmState.STARTING) {
             once.accept(VmReply.done(vm.name)); // A start can take long, and the removal is certain to follow it.
+            vm.services.host().stopAwaitingBoot(vm.name);
         }
         vm.queue.submit(Operation.instant(OperationKind.REMOVE, once, removal));
     }

@@ -68,7 +68,6 @@ final class StartSequence {
     /** Returns the record for a new run. A VM that has run before boots from its disks. */
     VmRecord newRun(VmRecord record) {
         note = "";
-
         return disksWritten ? record.withSpec(record.spec().booting()) : record;
     }
 
