@@ -10,13 +10,13 @@ class MigrationMemoryTest {
     private static final int LARGE_MIB = 64 << 10;
 
     @Test
-    void aGuestOf64GibNeedsLessThanOnePercentOfItsSize() {
-        assertEquals(544, MigrationMemory.needBytes(LARGE_MIB) >> 20);
+    void aGuestOf64GibNeedsLittleMoreThanOnePercentOfItsSize() {
+        assertEquals(784, MigrationMemory.needBytes(LARGE_MIB) >> 20);
     }
 
     @Test
     void migrationsBeyondTheLimitWaitUntilOneHasEnded() {
-        MigrationMemory memory = new MigrationMemory(18 << 10);
+        MigrationMemory memory = new MigrationMemory(26 << 10);
         assertTrue(memory.reserve("a", LARGE_MIB, vm -> true));
         assertTrue(memory.reserve("b", LARGE_MIB, vm -> true));
         assertFalse(memory.reserve("c", LARGE_MIB, vm -> true));
