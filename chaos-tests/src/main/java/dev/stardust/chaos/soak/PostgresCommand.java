@@ -1,6 +1,5 @@
 package dev.stardust.chaos.soak;
 
-import dev.stardust.ops.demo.ProcessTable;
 import static dev.stardust.chaos.ToolException.require;
 import static dev.stardust.chaos.soak.LedgerGuest.VM;
 
@@ -15,6 +14,7 @@ import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.demo.ProcessTable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -166,7 +166,9 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
 
     private void killGuest(Member host) {
         List<Integer> emulators = ProcessTable.inFolder("qemu-system", host.vmFolder(VM));
-        long pid = emulators.isEmpty() ? cluster.get("/vms/" + VM).path("workerPid").asLong() : emulators.get(0);
+        long pid = emulators.isEmpty()
+                ? cluster.get("/vms/" + VM).path("workerPid").asLong()
+                : emulators.get(0);
         ProcessHandle.of(pid).orElseThrow().destroyForcibly();
     }
 

@@ -82,7 +82,7 @@ public final class LeftMemories implements AutoCloseable {
     private final Path records;
 
     private final Registry registry;
-    
+
     private final LocalVmHost host;
     private final Map<String, CompletableFuture<?>> borrowing = new ConcurrentHashMap<>();
     /** The copies that are being written, by their temporary file. */
@@ -100,7 +100,7 @@ public final class LeftMemories implements AutoCloseable {
         this.records = DataLayout.records(data);
 
         this.registry = registry;
-        
+
         this.host = host;
         cleaner.every(CLEANUP_INTERVAL_MS, "cleaning the migration page cache", () -> {
             try {

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import java.util.concurrent.TimeUnit;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.actor.BootPlanner.Keys;
@@ -26,6 +25,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -71,7 +71,7 @@ public final class SavedBoots {
     private static final class Start {
         final Keys keys;
         final Set<String> saving = ConcurrentHashMap.newKeySet();
-        
+
         /** Ends the wait for other VMs' boots. */
         final CompletableFuture<Void> impatient = new CompletableFuture<>();
 
@@ -143,7 +143,9 @@ public final class SavedBoots {
     /** Returns whether a VM that is about to boot gets a kernel boot. Internal: not part of the supported API. */
     public boolean sharesKernel(ResolvedSpec vm) {
         // A host that is down counts too, because the VM may later migrate to it.
-        return used && BootKey.sharesKernel(vm) && catalog.now().hosts().values().stream().allMatch(host -> host.level() >= HostEntry.BOOT_LEVEL);
+        return used
+                && BootKey.sharesKernel(vm)
+                && catalog.now().hosts().values().stream().allMatch(host -> host.level() >= HostEntry.BOOT_LEVEL);
     }
 
     /**

@@ -11,14 +11,13 @@ import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.Shape;
-import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.start.HostDisks;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.agrona.BitUtil;
 
 /** Chooses the headroom and the device slots of a VM that is about to boot. */
@@ -105,16 +104,8 @@ public final class BootHardware {
         return BitUtil.align(Math.max(0, nodeMib - bootMib), MachineLayout.MEMORY_UNIT_MIB);
     }
 
-    /** Returns the serial numbers of a VM's disks and volumes, in order. */
-    public static List<String> serials(ResolvedSpec spec) {
-        return Stream.concat(
-                        IntStream.range(0, spec.disks().size()).mapToObj(Shape::disk),
-                        spec.extras().volumes().stream().map(VolumeMount::serial))
-                .toList();
-    }
-
     private static List<String> devices(ResolvedSpec spec, List<Integer> addedMib) {
-        List<String> devices = new ArrayList<>(serials(spec));
+        List<String> devices = new ArrayList<>(HostDisks.serials(spec));
         devices.removeAll(spec.extras().shape().detached());
         spec.attachedNetworks().forEach(index -> devices.add(Nic.name(index)));
         if (spec.extras().devices().containsKey(DeviceKinds.BALLOON)) {

@@ -2,6 +2,7 @@ package dev.stardust.vm.hotplug;
 
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.worker.HotplugOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
@@ -45,7 +46,7 @@ public record ChangeJournal(Path records) {
 
     static boolean describes(ResolvedSpec spec, HotplugOps.Status machine) {
         return spec.extras().hardware().layout().equals(machine.layout())
-                && BootHardware.serials(spec).equals(machine.disks());
+                && HostDisks.serials(spec).equals(machine.disks());
     }
 
     private Path file(String vm) {

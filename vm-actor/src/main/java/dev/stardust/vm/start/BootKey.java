@@ -11,7 +11,6 @@ import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestAddresses;
-import dev.stardust.vm.hotplug.BootHardware;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.spec.Hardware;
@@ -73,7 +72,7 @@ public final class BootKey {
     /** Returns the key of the boot that is saved before any disk is read. The VM must {@link #sharesKernel share it}. */
     public static String ofKernel(ResolvedSpec spec, String machine) throws IOException {
         Extras extras = spec.extras();
-        List<String> serials = BootHardware.serials(spec);
+        List<String> serials = HostDisks.serials(spec);
         Map<String, Integer> slots = new TreeMap<>();
         Hardware hardware = extras.hardware();
         if (hardware != null) {

@@ -36,6 +36,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Prepares the disks of this host's VMs as files that their worker processes serve to the guests.
@@ -289,6 +291,14 @@ public final class HostDisks {
         Path delta = folder.resolve(serial + ".delta");
         DiskRebase.finish(extents, delta);
         return DiskLayers.of(extents, delta);
+    }
+
+    /** Returns the serial numbers of a VM's disks and volumes, in order. */
+    public static List<String> serials(ResolvedSpec spec) {
+        return Stream.concat(
+                        IntStream.range(0, spec.disks().size()).mapToObj(Shape::disk),
+                        spec.extras().volumes().stream().map(VolumeMount::serial))
+                .toList();
     }
 
     private long mappedBytes(ResolvedSpec spec, ResolvedSpec.Disk disk) throws IOException {

@@ -114,8 +114,8 @@ class BootFilesTest {
                                                 linux,
                                                 null),
                                 folder,
- () -> "")
-.kernel()));
+                                () -> "")
+                        .kernel()));
                 if (!vm.equals("starting")) {
                     files.release(vm);
                 }
