@@ -228,7 +228,6 @@ public final class PageEncoder implements AutoCloseable {
      * @return whether the encoder now makes that assumption
      */
     public boolean targetBeginsAs(KnownPages file, PageHasher theirs, DirtyBitmap touched) {
-
         DirtyBitmap held = base != null || sequence > 0 || file.mayBeTruncated(memory.pages())
                 ? null
                 : file.ofOneFile(memory.pages()).orElse(null);
@@ -521,7 +520,6 @@ public final class PageEncoder implements AutoCloseable {
         }
         entries = 0;
         named = 0;
-
         staged = 0;
     }
 

@@ -421,6 +421,9 @@ final class SendSession {
                     block.round();
                 }
             }
+            if (brake != null) {
+                frames.flush(); // The queue can hold a whole round, which must not be sent without the throttle.
+            }
         }
         log.sendNew(out);
         if (logTimes != null) {

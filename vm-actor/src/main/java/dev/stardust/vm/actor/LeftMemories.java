@@ -98,9 +98,7 @@ public final class LeftMemories implements AutoCloseable {
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
         this.folder = DataLayout.migrationCache(data);
         this.records = DataLayout.records(data);
-
         this.registry = registry;
-
         this.host = host;
         cleaner.every(CLEANUP_INTERVAL_MS, "cleaning the migration page cache", () -> {
             try {

@@ -118,7 +118,6 @@ final class BootFiles {
     private synchronized Boot linux(ResolvedSpec spec, String commandLine) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
         boolean needsPmem = spec.extras().persistentMemory() != null || DaxWindows.sizeBytes(spec) > 0;
-
         Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, LinuxFiles.nfsRole(spec), spec.hasSecureBoot());
         if (inMemory) {
             inUse.put(spec.name(), List.of(kernel, initrd));

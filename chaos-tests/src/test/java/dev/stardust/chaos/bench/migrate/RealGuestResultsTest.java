@@ -16,11 +16,11 @@ class RealGuestResultsTest {
     void eachFigureIsComparedWithTheSettingThatIsBestAtIt() {
         results.add(Row.RETURN, "plain", move(10, 1000, 200));
         results.add(Row.RETURN, "zstd", move(20, 300, 100));
-        results.add(Row.RETURN, RealGuestResults.STARDUST, move(6, 30, 130));
+        results.add(Row.RETURN, RealGuestResults.STARDUST, move(9, 30, 130));
         assertEquals(
                 List.of(
-                        "1 Gbit/s, return: total s|6.0|10.0|plain|0.60|0.5|NO",
-                        "1 Gbit/s, return: wire MB|30.0|300.0|zstd|0.10|0.5|yes",
+                        "1 Gbit/s, return: total s|9.0|10.0|plain|0.90|0.8|NO",
+                        "1 Gbit/s, return: wire MB|30.0|300.0|zstd|0.10|0.8|yes",
                         "1 Gbit/s, return: pause ms|130.0|100.0|zstd|+30|+30|yes"),
                 cells(results.comparison()));
     }
