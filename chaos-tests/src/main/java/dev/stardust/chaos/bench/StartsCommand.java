@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
@@ -31,6 +32,7 @@ import picocli.CommandLine.Option;
         description = "Measure how long Debian VMs take until their first exec, in this version and in 0.3, with TLS.")
 final class StartsCommand implements Callable<Integer>, Need.Declared {
     private static final int START_MS = 180_000;
+    private static final int COMMAND_S = 300;
     private static final int REPLICAS = 8;
 
     /** Lets the node finish storing a cached boot. */
@@ -80,6 +82,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         private final Version version;
         private final LocalCluster cluster;
         private final Member node;
+        private final List<String> cli;
         private final Timings compared = new Timings();
         private final Timings starts = new Timings();
 
@@ -89,6 +92,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
             node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
             cluster.form(START_MS);
             ClusterTls.enable(cluster, node);
+            cli = ResidentCli.command(version, cluster, folder);
             type("image build debian");
         }
 
@@ -99,7 +103,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
             start(
                     compared,
                     "a first deploy of " + REPLICAS + " equal VMs",
-                    deploy("debian", "replicas: " + REPLICAS),
+                    deploy("debian", "count: " + REPLICAS),
                     replicas);
             type("deployment rm --force app");
             start(compared, "a cached start", deploy("debian", ""), List.of("vm"));
@@ -107,7 +111,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
             start(
                     compared,
                     "a cached deploy of " + REPLICAS + " equal VMs",
-                    deploy("debian", "replicas: " + REPLICAS),
+                    deploy("debian", "count: " + REPLICAS),
                     replicas);
             rest();
             double pssMib = 0;
@@ -133,13 +137,18 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
                 if (label.equals("with a volume")) {
                     type("stop vm");
                     start(starts, "after a restart", "start vm", vm);
-                    type("exec vm touch /version-" + round);
-                    type("commit vm rebuilt-" + round);
+                    if (round == 0) {
+                        type("commit vm version-0");
+                    }
                 }
                 type("deployment rm --force app");
                 type("volume rm data");
             }
-            start(starts, "with a rebuilt image", deploy("rebuilt-" + round, ""), vm);
+            type(deploy("version-" + round, ""));
+            type("exec vm touch /version-" + round);
+            type("commit vm version-" + (round + 1));
+            type("deployment rm --force app");
+            start(starts, "with a rebuilt image", deploy("version-" + (round + 1), ""), vm);
             type("deployment rm --force app");
         }
 
@@ -173,7 +182,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         }
 
         private void type(String command) {
-            version.run(node, cluster.tokenFile(), command.split(" "));
+            External.run(COMMAND_S, Stream.concat(cli.stream(), Stream.of(command.split(" "))).toList());
         }
     }
 }
