@@ -6,6 +6,7 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -38,7 +39,8 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
     /** Lets the node finish storing a cached boot. */
     private static final int REST_MS = 3_000;
 
-    private static final String COLD = "cold boot";
+    private static final String VOLUME = "volumes: [{name: data, path: /data}]";
+    private static final List<String> ONE = List.of("vm");
 
     @Option(
             names = "--rounds",
@@ -70,7 +72,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
                 today.otherDisks(round);
             }
             report.add("Times are medians of whole commands, each followed by `exec VM true`.")
-                    .add(today.starts.comparedWith(COLD))
+                    .add(today.againstColdBoots())
                     .add(VersionsCommand.table(older.compared, today.compared));
         }
         report.write(Report.home());
@@ -84,7 +86,8 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         private final Member node;
         private final List<String> cli;
         private final Timings compared = new Timings();
-        private final Timings starts = new Timings();
+        private final Timings cold = new Timings();
+        private final Timings cached = new Timings();
 
         Side(Version version, Path folder, Teardown teardown) throws IOException {
             this.version = version;
@@ -106,7 +109,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
                     deploy("debian", "count: " + REPLICAS),
                     replicas);
             type("deployment rm --force app");
-            start(compared, "a cached start", deploy("debian", ""), List.of("vm"));
+            start(compared, "a cached start", deploy("debian", ""), ONE);
             type("deployment rm --force app");
             start(
                     compared,
@@ -124,32 +127,53 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
                 compared.add("MiB (not ms) of each of their QEMU processes, as PSS", pssMib / REPLICAS);
             }
             type("deployment rm --force app");
+            // Unlike a deploy, this command does not check the guests' commands in either version.
+            rest();
+            compared.time(REPLICAS + " cached starts with run -d", () -> {
+                replicas.forEach(vm -> type("run -d --name " + vm + " debian sleep 100000"));
+                replicas.forEach(vm -> type("exec " + vm + " true"));
+            });
+            type("rm --force " + String.join(" ", replicas));
         }
 
-        /** Starts VMs whose disks no earlier VM had. */
+        /** Starts VMs whose disks no earlier VM had, from their kernel boot and cold. */
         void otherDisks(int round) throws IOException {
-            List<String> vm = List.of("vm");
-            start(starts, COLD, deploy("debian", "fastBoot: {cachedBootState: false}"), vm);
-            type("deployment rm --force app");
-            // The cached boots were pruned, and this machine has one more disk.
-            for (String label : List.of("the first VM with a volume, which saves its boot", "with a volume")) {
-                start(starts, label, deploy("debian", "volumes: [{name: data, path: /data}]"), vm);
-                if (label.equals("with a volume")) {
-                    type("stop vm");
-                    start(starts, "after a restart", "start vm", vm);
-                    if (round == 0) {
-                        type("commit vm version-0");
-                    }
-                }
-                type("deployment rm --force app");
-                type("volume rm data");
+            type(deploy("debian", VOLUME)); // Saves the kernel boot, which was pruned.
+            if (round == 0) {
+                type("commit vm version-0");
             }
+            removeWithVolume();
             type(deploy("version-" + round, ""));
             type("exec vm touch /version-" + round);
             type("commit vm version-" + (round + 1));
             type("deployment rm --force app");
-            start(starts, "with a rebuilt image", deploy("version-" + (round + 1), ""), vm);
+            for (Timings into : round % 2 == 0 ? List.of(cold, cached) : List.of(cached, cold)) {
+                String boot = "fastBoot: {cachedBootState: " + (into == cached) + "}";
+                start(into, "with a volume", deploy("debian", VOLUME + ", " + boot), ONE);
+                type("stop vm");
+                start(into, "after a restart", "start vm", ONE);
+                removeWithVolume();
+                start(into, "with a rebuilt image", deploy("version-" + (round + 1), boot), ONE);
+                type("deployment rm --force app");
+            }
+        }
+
+        private void removeWithVolume() {
             type("deployment rm --force app");
+            type("volume rm data");
+        }
+
+        ReportTable againstColdBoots() {
+            ReportTable table = new ReportTable("", "cold, ms", "its spread", "cached, ms", "cached / cold");
+            for (String start : cold.names()) {
+                table.row(
+                        start,
+                        cold.cell(start),
+                        cold.spread(start),
+                        cached.cell(start),
+                        Timings.ratio(cached.medianMs(start), cold.medianMs(start)));
+            }
+            return table;
         }
 
         private String deploy(String image, String fields) throws IOException {
@@ -182,7 +206,9 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         }
 
         private void type(String command) {
-            External.run(COMMAND_S, Stream.concat(cli.stream(), Stream.of(command.split(" "))).toList());
+            External.run(
+                    COMMAND_S,
+                    Stream.concat(cli.stream(), Stream.of(command.split(" "))).toList());
         }
     }
 }
