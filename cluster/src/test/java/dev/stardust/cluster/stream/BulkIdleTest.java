@@ -22,7 +22,7 @@ final class BulkIdleTest {
     void theSleepFollowsTheRate() {
         assertEquals(2_000, averageNapUs(0));
         assertEquals(2_000, averageNapUs(1_000));
-        assertEquals(175, averageNapUs(10_000), 50);
+        assertEquals(175.0, (double) averageNapUs(10_000), 50.0);
         assertEquals(100, averageNapUs(25_000));
     }
 

@@ -22,7 +22,7 @@ final class BaseCopy {
             for (long at = saved.nextData(0), end; at < saved.size(); at = saved.nextData(end)) {
                 end = saved.nextHole(at);
                 for (long from = at; from < end; from += MAX_READ_BYTES) {
-                    saved.read(from, memory.address() + from, (int) Math.min(MAX_READ_BYTES, end - from));
+                    saved.read(from, memory.address() + from, Math.min(MAX_READ_BYTES, end - from));
                 }
                 machine.filled(at >> DirtyBitmap.PAGE_SHIFT, (end - at) >> DirtyBitmap.PAGE_SHIFT);
             }
