@@ -4,6 +4,9 @@ set -eu
 
 checksums.sh | diff /seed/checksums -
 
+# A periodic checkpoint would otherwise keep writing to the files for minutes.
+psql -h /tmp -U postgres -qc checkpoint
+
 same_on_disk() {
   dd if="$1" iflag=direct bs=4M status=none | cmp - "$1"
 }
