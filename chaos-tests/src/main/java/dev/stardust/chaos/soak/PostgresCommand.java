@@ -141,7 +141,11 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
 
     /** The time at which the kernel started init identifies the boot that a guest descends from. */
     private String kernelBoot() {
-        return cluster.run("exec " + VM + " grep -m1", "Run /init", "/dev/kmsg");
+        return cluster.run("exec " + VM + " sh -c", "dd if=/dev/kmsg iflag=nonblock bs=8k || true")
+                .lines()
+                .filter(line -> line.contains("Run /init"))
+                .findFirst()
+                .orElseThrow();
     }
 
     private void restart(int number) {
