@@ -17,7 +17,7 @@ import org.agrona.DirectBuffer;
 /**
  * Queues page frames for a thread that sends them, and compresses those that would otherwise only wait. On a fast link
  * the queue stays empty and nothing is compressed. On a slower one the compressors take as many frames as they can, and the
- * link sends the others as they are. Only a {@linkplain LinkSpeed slow link} waits for a compressor.
+ * link sends the others as they are. The link waits for the compressors only if they are faster than it is.
  *
  * <p>Frames keep their order. A frame of another type, such as the end of a round, first sends all that is queued. The
  * buffers take less than 8 MiB. One thread may call the methods.
@@ -46,6 +46,7 @@ public final class CompressingSink implements FrameSink, AutoCloseable {
     private final Queue<FrameCompressor> free = new ArrayDeque<>();
     private Throwable failure;
     private boolean closed;
+    private boolean compressesAll;
 
     private volatile boolean slow;
 
@@ -160,13 +161,16 @@ public final class CompressingSink implements FrameSink, AutoCloseable {
 
     private Queued nextToSend() {
         Queued first = queue.isEmpty() ? null : queue.get(0);
-        return first != null && (first.state == State.FINAL || (first.state == State.PLAIN && !slow)) ? first : null;
+        return first != null && (first.state == State.FINAL || (first.state == State.PLAIN && !compressesAll))
+                ? first
+                : null;
     }
 
     private void measureLink(long bytes, long ns) {
         speed.sent(bytes, ns);
-        if (slow != speed.isSlow()) {
-            slow = !slow;
+        slow = speed.isSlow();
+        if (compressesAll != speed.isSlowerThan(threadCount)) {
+            compressesAll = !compressesAll;
             compressible.signalAll();
             sendable.signal();
         }
@@ -195,8 +199,8 @@ public final class CompressingSink implements FrameSink, AutoCloseable {
 
     /** The newest frame has the most time until its turn. */
     private Queued nextToCompress() {
-        for (int i = 0; i < queue.size() - (slow ? 0 : BACKLOG); i++) {
-            Queued frame = queue.get(slow ? i : queue.size() - 1 - i);
+        for (int i = 0; i < queue.size() - (compressesAll ? 0 : BACKLOG); i++) {
+            Queued frame = queue.get(compressesAll ? i : queue.size() - 1 - i);
             if (frame.state == State.PLAIN) {
                 return frame;
             }

@@ -1,6 +1,6 @@
 package dev.stardust.migration.page;
 
-/** Estimates whether a link is so slow that compression pays even for a frame that the link must wait for. Not thread-safe. */
+/** Compares the speed of a link with that of compression. Not thread-safe. */
 final class LinkSpeed {
     /** Older measurements fade over this many bytes. The transport's buffers hide the link's speed for fewer. */
     private static final double MEMORY_BYTES = 32 << 20;
@@ -31,7 +31,17 @@ final class LinkSpeed {
         compressNsPerByte += SMOOTHING * ((double) ns / plainBytes - compressNsPerByte);
     }
 
+    /** Whether even one frame arrives sooner if it is compressed first. */
     boolean isSlow() {
-        return SAVED_SHARE * linkNs / Math.max(MIN_BYTES, linkBytes) > compressNsPerByte;
+        return SAVED_SHARE * linkNsPerByte() > compressNsPerByte;
+    }
+
+    /** Whether this many compressors together process more bytes than the link. */
+    boolean isSlowerThan(int compressors) {
+        return linkNsPerByte() * compressors > compressNsPerByte;
+    }
+
+    private double linkNsPerByte() {
+        return linkNs / Math.max(MIN_BYTES, linkBytes);
     }
 }

@@ -191,6 +191,11 @@ public final class PageApplier implements AutoCloseable {
                     }
                 }
                 case KIND_DATA, KIND_XOR -> {
+                    if (kind == KIND_DATA && !lines) {
+                        put(data, first, run);
+                        data += (long) run * Pages.SIZE;
+                        continue;
+                    }
                     for (int n = 0; n < run; n++) {
                         long page = unpackedAddress + (long) n * Pages.SIZE;
                         data += unpack(data, lines, page);

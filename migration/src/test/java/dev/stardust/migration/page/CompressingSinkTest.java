@@ -99,6 +99,15 @@ final class CompressingSinkTest {
     }
 
     @Test
+    void aLinkWaitsForCompressorsThatAreFasterTogether() {
+        LinkSpeed speed = new LinkSpeed();
+        speed.sent(8 << 20, 3L * (8 << 20));
+        IntStream.range(0, 200).forEach(frame -> speed.compressed(FRAME_BYTES, 10L * FRAME_BYTES));
+        assertEquals(
+                List.of(false, false, true), List.of(speed.isSlow(), speed.isSlowerThan(3), speed.isSlowerThan(4)));
+    }
+
+    @Test
     void aLinkThatKeepsUpGetsNoCompressedFrame() {
         fill(4);
         try (CompressingSink sink = sink(this::carry);

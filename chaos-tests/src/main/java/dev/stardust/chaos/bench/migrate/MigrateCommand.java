@@ -139,6 +139,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
     @Override
     public Integer call() throws IOException {
         requirePrerequisites();
+        OwnCompiler.stopOptimizing();
         String command = "./stardust "
                 + String.join(" ", spec.commandLine().getParseResult().originalArgs());
         Report report = new Report("bench-migrate", "Migration", command, System.out);

@@ -11,17 +11,24 @@ import dev.stardust.chunk.ring.FetchReport;
 import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.Volume;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 
 /**
  * Brings the chunks of incoming disks to this host, within a bandwidth limit, and counts them. One thread fetches, and
@@ -35,6 +42,8 @@ public final class ChunkFetch {
 
     /** With a bandwidth limit, a batch is a burst. */
     private static final int PACED_BATCH_CHUNKS = 32;
+
+    private static final int RECOVERY_THREADS = Math.min(8, Runtime.getRuntime().availableProcessors());
 
     private final ChunkNode chunks;
     private final int batchChunks;
@@ -78,30 +87,59 @@ public final class ChunkFetch {
                 totalBytes.addAndGet(manifests.get(manifests.size() - 1).dataBytes());
             }
         }
-        try (NativeBuffer content = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES)) {
-            for (Manifest manifest : manifests) {
-                for (int first = 0; first < manifest.count(); first += batchChunks) {
-                    Set<ChunkId> missing = new LinkedHashSet<>();
-                    long bytes = 0;
-                    for (int i = first; i < Math.min(manifest.count(), first + batchChunks); i++) {
-                        bytes += manifest.length(i);
-                        if (!chunks.store().seemsToHave(manifest.id(i)) && !recover(manifest, i, earlier, content)) {
-                            missing.add(manifest.id(i));
-                        }
+        for (Manifest manifest : manifests) {
+            for (int first = 0; first < manifest.count(); first += batchChunks) {
+                Map<ChunkId, Integer> missing = new LinkedHashMap<>();
+                long bytes = 0;
+                for (int i = first; i < Math.min(manifest.count(), first + batchChunks); i++) {
+                    bytes += manifest.length(i);
+                    if (!chunks.store().seemsToHave(manifest.id(i))) {
+                        missing.putIfAbsent(manifest.id(i), i);
                     }
-                    missing.removeIf(deferred::contains);
-                    bring(missing);
-                    doneBytes.addAndGet(bytes);
+                }
+                if (earlier != null) {
+                    missing.keySet().removeAll(recover(manifest, missing.values(), earlier));
+                }
+                missing.keySet().removeIf(deferred::contains);
+                bring(missing.keySet());
+                doneBytes.addAndGet(bytes);
+            }
+        }
+        chunks.store().sync();
+    }
+
+    /** Stores the extents that an earlier copy still has, and returns their ids. Compressing them takes several threads. */
+    private Set<ChunkId> recover(Manifest manifest, Collection<Integer> extents, Volume earlier) throws IOException {
+        Queue<Integer> left = new ConcurrentLinkedQueue<>(extents);
+        Set<ChunkId> recovered = ConcurrentHashMap.newKeySet();
+        BlockingTasks.Step work = () -> {
+            try (NativeBuffer content = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES)) {
+                for (Integer extent; (extent = left.poll()) != null; ) {
+                    if (recover(manifest, extent, earlier, content)) {
+                        recovered.add(manifest.id(extent));
+                    }
                 }
             }
-            chunks.store().sync();
+        };
+        BlockingTasks threads = new BlockingTasks(Background.shared().executor("recover-chunks"));
+        await(CompletableFuture.allOf(IntStream.range(0, Math.min(RECOVERY_THREADS, extents.size()))
+                .mapToObj(thread -> threads.run(work).toCompletableFuture())
+                .toArray(CompletableFuture[]::new)));
+        return recovered;
+    }
+
+    private static void await(CompletableFuture<?> work) throws IOException {
+        try {
+            work.join();
+        } catch (CompletionException e) {
+            throw new IOException(Causes.text(e), Causes.of(e));
         }
     }
 
     /** The other host has already made these bytes a chunk, so they are not private. */
     private boolean recover(Manifest manifest, int extent, Volume earlier, NativeBuffer content) throws IOException {
         int length = manifest.length(extent);
-        if (earlier == null || manifest.end(extent) > earlier.sizeBytes()) {
+        if (manifest.end(extent) > earlier.sizeBytes()) {
             return false;
         }
         earlier.read(manifest.offset(extent), content.address(), length);
@@ -129,11 +167,7 @@ public final class ChunkFetch {
         CompletableFuture<FetchReport> report = ids.isEmpty() || cancelled.isDone()
                 ? CompletableFuture.completedFuture(new FetchReport(0, 0, 0))
                 : chunks.tier().bring(ids);
-        try {
-            CompletableFuture.anyOf(cancelled, report).join();
-        } catch (CompletionException e) {
-            throw new IOException(Causes.text(e), Causes.of(e));
-        }
+        await(CompletableFuture.anyOf(cancelled, report));
         checkCancelled();
         wireBytes.addAndGet(report.join().fetchedBytes());
         pace.took(report.join().fetchedBytes());
