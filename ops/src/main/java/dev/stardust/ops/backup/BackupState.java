@@ -47,7 +47,7 @@ public record BackupState(
             Kind.VOLUME_SNAPSHOTS,
             Kind.DEPLOYMENTS,
             Kind.REVISIONS,
-            Kind.SCHEDULES,
+            Kind.SCHEDULES, Kind.DEPLOYMENT_SNAPSHOTS, Kind.SNAPSHOT_FILES, Kind.SNAPSHOT_SCHEDULES, Kind.CLONES,
             Kind.QUOTAS,
             Kind.SECRETS,
             Kind.SECRET_VERSIONS,

@@ -1,5 +1,7 @@
 package dev.stardust.ops.client;
 
+import java.util.HashMap;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.client.StardustException.Code;
 import java.io.IOException;
@@ -221,6 +223,56 @@ public final class StardustClient {
     public void removeDeployment(String deployment) {
         String path = path("deployments", deployment);
         transport.job("DELETE", path + "?force=true", null, new Deadline(timeout, "DELETE " + path));
+    }
+
+    /** Saves all VMs and volumes of a deployment at one point in time, and returns the snapshot's name, like {@code shop@1}. */
+    public String snapshotDeployment(String deployment) {
+        return job(path("deployments", deployment) + "/snapshots", Map.of()).path("name").asText();
+    }
+
+    /** Returns the names of a deployment's snapshots, oldest first. */
+    public List<String> deploymentSnapshots(String deployment) {
+        return send("GET", "/deployment-snapshots", null).findValuesAsText("name").stream()
+                .filter(name -> name.startsWith(deployment + "@"))
+                .toList();
+    }
+
+    /** Restores the deployment of a snapshot, like {@code shop@1}. Its current state is saved as another snapshot first. */
+    public List<Vm> restoreDeployment(String snapshot) {
+        return vmsOf(job(deploymentOf(snapshot) + "/restore", Map.of("snapshot", numberOf(snapshot))));
+    }
+
+    /**
+     * Starts a copy of a deployment that can reach neither the original nor the outside.
+     *
+     * @param source a deployment, or one of its snapshots
+     * @param ttl the time after which the copy is removed with its volumes; null to keep it
+     */
+    public List<Vm> cloneDeployment(String source, String name, Duration ttl) {
+        Map<String, Object> request = new HashMap<>(Map.of("name", name));
+        if (source.contains("@")) {
+            request.put("snapshot", numberOf(source));
+        }
+        if (ttl != null) {
+            request.put("ttlS", ttl.toSeconds());
+        }
+        return vmsOf(job(deploymentOf(source) + "/clone", request));
+    }
+
+    /** Removes the snapshot of a deployment, like {@code shop@1}. */
+    public void removeDeploymentSnapshot(String snapshot) {
+        send("DELETE", deploymentOf(snapshot) + "/snapshots/" + numberOf(snapshot), null);
+    }
+
+    private static String deploymentOf(String snapshot) {
+        return path("deployments", snapshot.split("@", 2)[0]);
+    }
+
+    private static int numberOf(String snapshot) {
+        if (!snapshot.matches("[^@]+@[0-9]{1,9}")) {
+            throw new IllegalArgumentException("expected a snapshot like shop@1, not '" + snapshot + "'");
+        }
+        return Integer.parseInt(snapshot.substring(snapshot.indexOf('@') + 1));
     }
 
     private Vm await(String name, String goal, Predicate<Vm> reached) {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.compose;
 
+import java.util.stream.Collectors;
+
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Images.Sought;
@@ -47,6 +49,8 @@ public final class Preparation {
 
         /** Returns the name with the prefix of the user's token. */
         String withPrefix(String name);
+
+ boolean isClone(String deployment);
 
         void pull(Sought image, String name, boolean plainHttp);
 
@@ -99,7 +103,8 @@ public final class Preparation {
         }
         boolean complete = true;
         // One service may use the image that another one builds.
-        for (ServiceImage image : compose.images().stream()
+        keepBuildsPrivate();
+ for (ServiceImage image : compose.images().stream()
                 .sorted(Comparator.comparing(each -> each.build() == null))
                 .toList()) {
             complete &= image.build() == null ? provideByPull(image) : provideByBuild(image);
@@ -127,6 +132,20 @@ public final class Preparation {
     }
 
     /** Returns whether the cluster has the image afterwards. */
+    /** The file may give a built image the name that the original of a clone uses. */
+    private void keepBuildsPrivate() {
+        String prefix = compose.name() + "-";
+        Set<String> shared = compose.images().stream()
+                .filter(image -> image.build() != null && image.reference() != null)
+                .map(ServiceImage::name)
+                .collect(Collectors.toSet());
+        if (!shared.isEmpty() && cluster.isClone(compose.name())) {
+            compose.images().stream()
+                    .filter(image -> shared.contains(image.name()))
+                    .forEach(image -> image.rename(prefix + image.name()));
+        }
+    }
+
     private boolean provideByBuild(ServiceImage image) throws IOException {
         image.rename(cluster.withPrefix(image.name()));
         boolean exists = cluster.seek(image.name(), false).image() != null;

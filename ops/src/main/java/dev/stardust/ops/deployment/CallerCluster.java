@@ -1,5 +1,8 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.ops.resource.Deployments;
+import java.util.stream.Stream;
+
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Subrequests;
@@ -23,6 +26,11 @@ record CallerCluster(Subrequests requests, Job job) implements Preparation.Clust
     @Override
     public Images.Sought seek(String name, boolean remote) {
         return send(Images.SEEK, null, Map.of("name", name, "remote", Boolean.toString(remote)));
+    }
+
+    @Override
+    public boolean isClone(String deployment) {
+        return Stream.of(send(Deployments.LIST, null, Map.of())).anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
     }
 
     @Override

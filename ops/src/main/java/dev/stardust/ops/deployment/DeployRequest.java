@@ -49,7 +49,7 @@ record DeployRequest(
         Map<String, Integer> counts = new TreeMap<>(last == null ? Map.of() : last.counts());
         counts.keySet().removeAll(merged.taken());
         DeployOverrides overrides =
-                last != null && given.overridesOrNone().ports().isEmpty() ? last.overrides() : given.overrides();
+                last != null && given.overridesOrNone().ports().isEmpty() && given.overridesOrNone().cloned() == null ? last.overrides() : given.overrides();
         Revision next = Revision.of(
                         given.file().replaceFirst("\\.json$", ".json.yaml"),
                         merged.text(),

@@ -1,5 +1,7 @@
 package dev.stardust.ops.deployment;
 
+import java.util.stream.Stream;
+
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
@@ -45,7 +47,7 @@ import java.util.stream.Collectors;
 
 /** Scales, promotes, rolls back, stops, starts and removes an existing deployment, and sets its quota. */
 public record DeploymentChanges(
-        Supplier<Catalog> catalog, VmService vms, DeploymentService deployments, DeploymentViews views) {
+        Supplier<Catalog> catalog, VmService vms, DeploymentService deployments, DeploymentViews views, CloneRemoval clones) {
     /** Further requests wait here, because they would time out in the scheduler's queue. */
     private static final int MAX_OPEN_REQUESTS = 200;
 
@@ -241,6 +243,16 @@ public record DeploymentChanges(
         });
     }
 
+    private CompletionStage<Void> cancelRestore(String name) {
+        return catalog.get()
+                .change(
+                        "cancelling the restore of " + name,
+                        picture -> new Change<>(
+                                List.of(),
+                                picture.find(Kind.RESTORES, name).stream().map(restore -> Kind.RESTORES.delete(name)).toList(),
+                                null));
+    }
+
     /** Removes no VM unless all of them may be removed. */
     public CompletionStage<Named> remove(String name, boolean force) {
         return views.get(name)
@@ -255,8 +267,9 @@ public record DeploymentChanges(
                                         "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
                                                 + ". Stop its VMs first, or add --force");
                             });
-                    return inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force));
+                    return cancelRestore(name).thenCompose(cancelled -> inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force)));
                 })
+                .thenCompose(gone -> clones.removeParts(name))
                 .thenCompose(gone -> catalog.get().change("removing deployment " + name, picture -> {
                     if (!picture.index().vmsOf(name).isEmpty()) {
                         throw new ClusterException(
@@ -265,7 +278,7 @@ public record DeploymentChanges(
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     then.add(Kind.ROLLOUTS.delete(name));
-                    then.add(Kind.SCHEDULES.delete(name));
+                    Stream.of(Kind.SCHEDULES, Kind.SNAPSHOT_SCHEDULES, Kind.CLONES, Kind.ADDRESS_SWAPS).forEach(kind -> then.add(kind.delete(name)));
                     then.addAll(DeploymentStatus.deleteSteps(picture, name));
                     Revision.all(picture, name)
                             .keySet()

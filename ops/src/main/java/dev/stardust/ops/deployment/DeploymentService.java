@@ -54,6 +54,11 @@ public record DeploymentService(
                 .thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
+    /** Returns the revision with the options that its deployment needs if that is a clone. */
+    public Revision completed(Revision revision, String text) {
+        return CloneOverrides.forDeploy(catalog.get().now(), revision, text);
+    }
+
     /** With {@code keeps}, the plan is stored for {@link #apply}. */
     public CompletionStage<Plan> plan(String file, String text, Revision revision, boolean keeps, Caller caller) {
         return plan(

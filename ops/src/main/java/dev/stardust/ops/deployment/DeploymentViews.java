@@ -1,5 +1,7 @@
 package dev.stardust.ops.deployment;
 
+import dev.stardust.vm.catalog.CloneEntry;
+
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.MemberRevision;
@@ -62,8 +64,10 @@ public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
                         .flatMap(vm -> picture.find(Kind.VMS, vm.name()).stream())
                         .filter(status::isUpToDate)
                         .count(),
-                status.rollout() == null ? null : status.rollout().state().label(),
-                (int) wanted.stream().filter(DeploymentViews::isFailing).count());
+                picture.find(Kind.RESTORES, name).isPresent() ? "restoring" : status.rollout() == null ? null : status.rollout().state().label(),
+                (int) wanted.stream().filter(DeploymentViews::isFailing).count(),
+                picture.find(Kind.CLONES, name).map(CloneEntry::snapshot).orElse(null),
+                picture.find(Kind.CLONES, name).map(CloneEntry::expires).orElse(null));
     }
 
     private static boolean isFailing(Vm vm) {

@@ -1,5 +1,10 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.scheduler.actor.SnapshotDeployment;
+import dev.stardust.vm.actor.ResetVm;
+import dev.stardust.vm.actor.BarrierRequest;
+import dev.stardust.scheduler.actor.RestoreDeployment;
+
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventWatch;
@@ -84,6 +89,10 @@ public final class NodeWireTypes {
                 .register("host.base-saved", 1, BaseSaver.Saved.class)
                 .register("host.vm-reply", 1, VmReply.class)
                 .register("host.run-as", 1, HostActor.RunAs.class)
+.register("host.reset", 1, ResetVm.class)
+.register("host.barrier", 1, BarrierRequest.class)
+.register("scheduler.snapshot-deployment", 1, SnapshotDeployment.class)
+.register("scheduler.restore-deployment", 1, RestoreDeployment.class)
                 .register("host.reconfigure", 1, Reconfigure.class)
                 .register("host.reconfigured", 1, Reconfigure.Result.class)
                 .register("scheduler.deploy", 1, SchedulerV1.Deploy.class)

@@ -130,7 +130,7 @@ final class VmRuntime {
         guests.relayDiskRequests(workers);
         guests.useSecrets(member.secrets());
         guests.agents().useAddresses(vm -> NetworkMember.find(catalog.now(), vm)
-                .map(NetworkMember::addressText)
+                .map(NetworkMember::guestAddressText)
                 .orElse(null));
         running = new HashSet<>(workers.vms());
         running.addAll(WorkerMove.interrupted(data));

@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.deployment.CloneExpiry;
+
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
@@ -60,6 +62,7 @@ final class NodeService implements AutoCloseable {
     private final Door door;
     private final EncryptionSwitch encryption;
     private final ScheduledBackups backups;
+ private final CloneExpiry cloneExpiry;
     private final Routes routes = new Routes();
     private final JobTracker jobs = routes.jobs();
     private volatile boolean starting;
@@ -141,6 +144,7 @@ final class NodeService implements AutoCloseable {
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, session::currentMember);
         backups = new ScheduledBackups(() -> session.currentMember().map(ServiceWiring::backupRunner));
+ cloneExpiry = new CloneExpiry(() -> session.currentMember().map(ServiceWiring::cloneExpiry));
     }
 
     private void addAccessRoutes(AuditLog audit) {
@@ -349,6 +353,7 @@ final class NodeService implements AutoCloseable {
     @Override
     public void close() {
         backups.close();
+ cloneExpiry.close();
         keySync.close();
         recoveries.close();
         session.close();

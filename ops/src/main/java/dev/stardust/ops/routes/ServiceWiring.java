@@ -1,5 +1,10 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.deployment.CloneExpiry;
+import dev.stardust.ops.deployment.DeploymentSnapshotService;
+import dev.stardust.ops.deployment.DeploymentRestorer;
+import dev.stardust.ops.deployment.CloneRemoval;
+
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.s3.BucketTier;
@@ -197,7 +202,7 @@ public final class ServiceWiring {
                         new BucketService(catalog, bucketTier))
                 .addTo(routes);
 
-        VmService vms = new VmService(catalog, liveness, actors, hostDesk, vmClient, leader);
+        VmService vms = vmService();
         MigrationService migrations = new MigrationService(identity, catalog, actors, hostDesk, leader, eventLog);
         MemoryService memory = new MemoryService(catalog, vmClient);
         GuestSessions sessions = new GuestSessions(catalog, hostDesk);
@@ -217,8 +222,9 @@ public final class ServiceWiring {
                 new DeploymentService(catalog, eventLog, resolver, starter, new FileServerImage(imports));
         DeploymentViews views = new DeploymentViews(catalog, vms);
         BundleReader bundles = new BundleReader(settings, catalog, jobs, web);
-        new DeploymentRoutes(deployments, views, new DeploymentChanges(catalog, vms, deployments, views), starter)
-                .addTo(routes);
+        new DeploymentRoutes(deployments, views, new DeploymentChanges(catalog, vms, deployments, views, cloneRemoval()), starter).addTo(routes);
+        DeploymentSnapshotService wholeSnapshots = new DeploymentSnapshotService(catalog, leader, snapshots);
+        new DeploymentSnapshotRoutes(wholeSnapshots, new DeploymentRestorer(catalog, leader, wholeSnapshots, resolver, views)).addTo(routes);
         new SecretRoutes(new SecretService(
                         catalog, registry, secrets, io, uploads, new SecretRolls(catalog, vms, deployments)))
                 .addTo(routes);
@@ -291,6 +297,27 @@ public final class ServiceWiring {
                         member.snapshots(),
                         volumeContents(member),
                         partial));
+    }
+
+    private CloneRemoval cloneRemoval() {
+        return new CloneRemoval(
+                catalog,
+                snapshots,
+                new VolumeService(identity, catalog, registry, hostDesk, new VolumeContents(identity, catalog, registry, snapshots)),
+                new NetworkService(catalog, hostDesk));
+    }
+
+    /** Returns what the removal of expired clones needs. */
+    public static CloneExpiry.Services cloneExpiry(Member member) {
+        return new CloneExpiry.Services(member.catalog(), member.keepers().events(), () -> {
+            ServiceWiring wiring = new ServiceWiring(null, () -> member);
+            VmService vms = wiring.vmService();
+            return new DeploymentChanges(wiring.catalog, vms, null, new DeploymentViews(wiring.catalog, vms), wiring.cloneRemoval());
+        });
+    }
+
+    private VmService vmService() {
+        return new VmService(catalog, liveness, actors, hostDesk, vmClient, leader);
     }
 
     private static BackupRestorer.Factory restorers(Member member) {

@@ -162,6 +162,11 @@ class PreparationTest {
         }
 
         @Override
+        public boolean isClone(String deployment) {
+            return deployment.endsWith("-clone");
+        }
+
+        @Override
         public String withPrefix(String name) {
             return NamedToken.withPrefix(prefix, name);
         }

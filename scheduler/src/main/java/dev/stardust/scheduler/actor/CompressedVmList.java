@@ -41,7 +41,7 @@ final class CompressedVmList {
         return open(packed, DeployOptions[].class).get(0);
     }
 
-    private static <T> List<T> open(byte[] packed, Class<T[]> type) {
+    static <T> List<T> open(byte[] packed, Class<T[]> type) {
         try (GZIPInputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             byte[] json = in.readNBytes(MOST_BYTES);
             if (json.length == MOST_BYTES) {

@@ -158,6 +158,11 @@ public final class DeploymentPlan {
         if (!options.back()) {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
         }
+        if (options.revision() != null
+                && picture.find(Kind.CLONES, deployment).isPresent() != (options.revision().overridesOrNone().cloned() != null)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "deployment " + deployment + " was cloned or removed after this request was made: deploy its file again");
+        }
         if (!options.scaled().isEmpty()) {
             ApplicationPlan.requireNotHalted(picture, deployment);
         }
@@ -510,6 +515,15 @@ public final class DeploymentPlan {
         return new Change<>(when, then, this);
     }
 
+    /** Returns the part of {@link #change} that claims addresses, networks and volumes. */
+    Change<Void> claims() {
+        List<Change<Void>> all = Stream.concat(Stream.of(networkClaims), volumeChanges()).toList();
+        return new Change<>(
+                all.stream().flatMap(change -> change.when().stream()).toList(),
+                all.stream().flatMap(change -> change.then().stream()).toList(),
+                null);
+    }
+
     /** Returns the transactions that store a {@link LargeRollout}. Only the last one has an effect on VMs. */
     List<Change<Void>> batches(Rollout rollout) {
         Stream<Op> ops = Stream.of(
@@ -556,6 +570,8 @@ public final class DeploymentPlan {
                 ops.add(Kind.SCHEDULES.delete(deployment));
             }
         }
+        picture.find(Kind.CLONES, deployment)
+                .ifPresent(cloned -> ops.add(Kind.CLONES.put(deployment, cloned.creating(picture, volumes.vms()))));
         if (revision != previous) {
             ops.addAll(Rollout.addRevision(picture, deployment, revision, options.revision()));
         } else if (options.revision() != null

@@ -1,5 +1,8 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.RestoreEntry;
+import dev.stardust.scheduler.snapshot.DeploymentSchedules;
+
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
@@ -172,6 +175,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
     private final ScheduledJobs jobs;
+ private final DeploymentSchedules deploymentSchedules = new DeploymentSchedules();
     private final MoveExecutor moves;
     private final DrainController drains;
     private final Rebalancer rebalancer;
@@ -322,7 +326,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                 throw new ClusterException(
                                         ErrorCode.CONFLICT,
                                         "VM " + vm
-                                                + " is busy: it, or another VM of its deployment, is being deployed. Wait for that to finish,"
+                                                + " is busy: it, or another VM of its deployment, is being deployed, snapshotted or restored. Wait for that to finish,"
                                                 + " and try again. A changed file replaces a deploy that is stuck");
                             });
                     return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
@@ -330,12 +334,11 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
     }
 
-    /** A stored rollout locks its VMs even before this leader has resumed it. */
+    /** A stored rollout or restore locks its VMs even before this leader has resumed it. */
     private static boolean isRollingOut(Picture picture, String vm) {
         return picture.find(Kind.VMS, vm)
                 .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
-                .filter(RolloutEntry::active)
-                .isPresent();
+                .filter(RolloutEntry::active).isPresent() || RestoreEntry.of(picture, vm).isPresent();
     }
 
     private Behavior<Command> onResumeRollouts(ResumeRollouts m) {
@@ -354,6 +357,11 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 }
             });
             Picture picture = catalog.now();
+            picture.all(Kind.RESTORES).forEach((deployment, restore) -> {
+                if (!busy.containsKey(restore.id())) {
+                    queue.add(new ResumeRestore(deployment, restore.id(), getContext().getSystem().ignoreRef()));
+                }
+            });
             if (LargeRollout.withLeftovers(picture).isPresent()) {
                 queue.add(new DeleteSteps(getContext().getSystem().ignoreRef()));
             }
@@ -423,6 +431,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         if (catalog.leaderTerm().isPresent()) {
             snapshots.tick();
             jobs.tick();
+            deploymentSchedules.due(catalog.now(), Instant.now())
+                    .forEach(request -> onRequest(new SnapshotDeployment(request, getContext().getSystem().ignoreRef())));
         }
         if (decides()) {
             getContext()

@@ -50,7 +50,9 @@ public final class ScheduledJobs {
                             vm.ruled().schedule() != null && !vm.deployment().isEmpty())
                     .map(VmEntry::deployment)
                     .distinct()
-                    .filter(deployment ->
+// A clone has the credentials of its original.
+.filter(deployment -> now.find(Kind.CLONES, deployment).isEmpty() && now.find(Kind.RESTORES, deployment).isEmpty())
+.filter(deployment ->
                             !DueJobs.claim(now, deployment, clock.get()).then().isEmpty() && claiming.add(deployment))
                     .forEach(this::claim);
         } catch (ClusterException e) {

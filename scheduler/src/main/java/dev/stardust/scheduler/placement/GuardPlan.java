@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.vm.catalog.RestoreEntry;
+
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -42,7 +44,7 @@ public final class GuardPlan {
                     continue;
                 }
                 // A VM without a worker keeps its guard as it is, because the kind of its next worker is not known yet.
-                boolean guarded = view.toRun()
+                boolean guarded = view.toRun() && !RestoreEntry.isResetting(picture, vm)
                         && picture.find(Kind.VMS, vm)
                                 .filter(entry ->
                                         entry.ruled().schedule() == null) // An interrupted run is not repeated.

@@ -247,8 +247,7 @@ public final class SnapshotDesk {
 
     /** Asks the VM's host to save the VM's current state. The result is not yet recorded in the cluster state. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
-        if (how.savesState()) {
-            picture.find(Kind.VMS, vm).ifPresent(entry -> SaveRestrictions.requireSavableMemory(entry.spec()));
+        if (how.savesState() && how.barrier() == null) { picture.find(Kind.VMS, vm).ifPresent(entry -> SaveRestrictions.requireSavableMemory(entry.spec()));
         }
         return keepToPack(picture, vm, how);
     }
@@ -370,7 +369,7 @@ public final class SnapshotDesk {
      * Fills in the current volume sizes, because volumes may have grown since the VM was created. Read-only volumes get
      * no fixed size.
      */
-    private static ResolvedSpec sized(Picture picture, ResolvedSpec vm) {
+    static ResolvedSpec sized(Picture picture, ResolvedSpec vm) {
         return vm.withVolumes(vm.extras().volumes().stream()
                 .map(mount -> picture.find(Kind.VOLUMES, mount.name())
                         .map(volume -> mount.sized(mount.readOnly() ? 0 : volume.sizeMib()))
@@ -458,8 +457,7 @@ public final class SnapshotDesk {
      * Returns the VM's name with a number above those of its existing snapshots, so that the name of a removed older
      * snapshot is not reused.
      */
-    private static String next(Picture picture, String vm) {
-        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
+    static String next(Picture picture, String vm) { Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
         long number = 0;
         for (String name : all.keySet()) {
             String end = name.substring(name.lastIndexOf('-') + 1);
@@ -487,6 +485,11 @@ public final class SnapshotDesk {
     /** Removes a snapshot that is not protected; with {@code force} also one that its VM would fail over from. */
     public CompletionStage<String> remove(String name, boolean force) {
         return catalog.change("removing snapshot " + name, picture -> SnapshotRetention.remove(picture, name, force));
+    }
+
+    /** Removes the snapshot of a deployment. Internal: not part of the supported API. */
+    public CompletionStage<String> removeWhole(String name, boolean force) {
+        return catalog.change("removing snapshot " + name, picture -> SnapshotRetention.removeWhole(picture, name, force));
     }
 
     /** Protects a snapshot from removal, or ends that protection. */

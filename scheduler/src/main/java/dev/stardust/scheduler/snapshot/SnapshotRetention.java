@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.snapshot;
 
+import dev.stardust.vm.catalog.DeploymentSnapshot;
+
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -45,16 +47,20 @@ final class SnapshotRetention {
                 .map(policy -> policy.expired(scheduledByVm(picture).getOrDefault(vm, Map.of()), now))
                 .orElse(List.of())
                 .stream()
-                .filter(name -> obstacle(picture, name, false).isEmpty())
+                .filter(name -> obstacle(picture, name, false, false).isEmpty())
                 .toList();
     }
 
     /** Why a snapshot cannot be removed, and what to do about it. */
-    private static Optional<String> obstacle(Picture picture, String name, boolean force) {
+    private static Optional<String> obstacle(Picture picture, String name, boolean force, boolean asMember) {
         SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
         String vm = snapshot.spec().name();
         if (snapshot.has(SnapshotEntry.PROTECTED)) {
             return Optional.of("it is protected. Run 'stardust snapshot unprotect " + name + "' first");
+        }
+        Optional<String> whole = asMember ? Optional.empty() : DeploymentSnapshot.containing(picture, name);
+        if (whole.isPresent()) {
+            return Optional.of("it is part of " + whole.get() + ". Run 'stardust deployment rm " + whole.get() + "' instead");
         }
         if (!force && FailoverPlan.snapshotOf(picture, vm).equals(Optional.of(name))) {
             return Optional.of("VM " + vm + " restarts from it if its host dies. Run 'stardust snapshot create " + vm
@@ -65,7 +71,25 @@ final class SnapshotRetention {
 
     /** Removes a snapshot. Its parent takes its place for its children and for its VM. */
     static Change<String> remove(Picture picture, String name, boolean force) {
-        obstacle(picture, name, force).ifPresent(why -> {
+        return remove(picture, name, force, false);
+    }
+
+    /** Removes the snapshot of a deployment, with those of its VMs. */
+    static Change<String> removeWhole(Picture picture, String name, boolean force) {
+        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, name)));
+        List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENT_SNAPSHOTS.delete(name), Kind.SNAPSHOT_FILES.delete(name)));
+        for (DeploymentSnapshot.Member member : DeploymentSnapshot.require(picture, name).vms()) {
+            if (picture.find(Kind.SNAPSHOTS, member.snapshot()).isPresent()) {
+                Change<String> one = remove(picture, member.snapshot(), force, true);
+                when.addAll(one.when());
+                then.addAll(one.then());
+            }
+        }
+        return new Change<>(when, then, name);
+    }
+
+    private static Change<String> remove(Picture picture, String name, boolean force, boolean asMember) {
+        obstacle(picture, name, force, asMember).ifPresent(why -> {
             throw new ClusterException(ErrorCode.CONFLICT, "cannot remove snapshot " + name + ": " + why);
         });
         SnapshotEntry gone = SnapshotDesk.find(picture, name);

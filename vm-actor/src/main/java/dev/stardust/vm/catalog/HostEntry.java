@@ -120,6 +120,9 @@ public record HostEntry(
     /** Adds cached kernel boots, and DAX windows that are larger than their layers. Internal: not part of the supported API. */
     public static final int BOOT_LEVEL = 23;
 
+    /** Adds snapshots and clones of whole deployments. Internal: not part of the supported API. */
+    public static final int CLONES_LEVEL = 24;
+
     /** The most volumes and host directories of a VM below {@link #SERVICES_LEVEL}. */
     private static final int FORMER_MOUNTS = 8;
 
@@ -127,7 +130,7 @@ public record HostEntry(
     public static final int FORMER_VOLUME_MIB = 256 << 10;
 
     /** The feature level of this version. */
-    public static final int LEVEL = BOOT_LEVEL;
+    public static final int LEVEL = CLONES_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 

@@ -82,6 +82,21 @@ public final class Kind<T> {
     /** Internal: not part of the supported API. */
     public static final Kind<ScheduleEntry> SCHEDULES = json("schedules/", ScheduleEntry.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<DeploymentSnapshot> DEPLOYMENT_SNAPSHOTS = json("deployment-snapshots/", DeploymentSnapshot.class);
+
+    /** The file of each deployment snapshot. Internal: not part of the supported API. */
+    public static final Kind<Revision> SNAPSHOT_FILES = json("snapshot-files/", Revision.class);
+
+    /** Internal: not part of the supported API. */
+    public static final Kind<SnapshotSchedule> SNAPSHOT_SCHEDULES = json("snapshot-schedules/", SnapshotSchedule.class);
+
+    /** Internal: not part of the supported API. */
+    public static final Kind<RestoreEntry> RESTORES = json("restores/", RestoreEntry.class);
+
+    /** Internal: not part of the supported API. */
+    public static final Kind<CloneEntry> CLONES = json("clones/", CloneEntry.class);
+
     /** The current version of each secret. Internal: not part of the supported API. */
     public static final Kind<String> SECRETS = text("secrets/");
 
@@ -139,6 +154,9 @@ public final class Kind<T> {
     public static final Kind<AddressEntry> ADDRESSES = json("addresses/", AddressEntry.class);
     public static final Kind<RouterEntry> ROUTERS = json("routers/", RouterEntry.class);
 
+/** Internal: not part of the supported API. */
+public static final Kind<AddressSwap> ADDRESS_SWAPS = json("address-swaps/", AddressSwap.class);
+
     /** The members of the cluster network that take new connections. An entry outlasts a restart of the VM's node. */
     public static final Kind<Boolean> SERVING = json("serving/", Boolean.class);
 
@@ -187,6 +205,7 @@ public final class Kind<T> {
             PLANS,
             QUOTAS,
             SCHEDULES,
+DEPLOYMENT_SNAPSHOTS, SNAPSHOT_FILES, SNAPSHOT_SCHEDULES, RESTORES, CLONES,
             SECRETS,
             SECRET_VERSIONS,
             TOKENS,
@@ -211,8 +230,7 @@ public final class Kind<T> {
             VOLUMES,
             VOLUME_SNAPSHOTS,
             NETWORKS,
-            ADDRESSES,
-            ROUTERS,
+            ADDRESSES, ADDRESS_SWAPS, ROUTERS,
             SERVING,
             SETTINGS);
 

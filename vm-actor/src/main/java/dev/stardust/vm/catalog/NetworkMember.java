@@ -18,6 +18,8 @@ import java.util.Set;
  * @param host the id of its host
  * @param fileServers the VMs that serve its shared volumes
  * @param fileServer whether it serves a shared volume
+ * @param swap how its guest sees the addresses
+ * @param cloned whether it belongs to a clone of a deployment
  */
 public record NetworkMember(
         String vm,
@@ -26,9 +28,15 @@ public record NetworkMember(
         ClusterInterface settings,
         Service service,
         List<String> fileServers,
-        boolean fileServer) {
-    public NetworkMember {
+        boolean fileServer, AddressSwap swap, boolean cloned) {
+ public NetworkMember {
+ swap = swap == null ? AddressSwap.NONE : swap;
         fileServers = fileServers == null ? List.of() : fileServers; // An older node's zone file omits it.
+    }
+
+    /** Creates a member whose guest sees the real addresses. */
+    public NetworkMember(String vm, int address, String host, ClusterInterface settings, Service service, List<String> fileServers, boolean fileServer) {
+        this(vm, address, host, settings, service, fileServers, fileServer, null, false);
     }
 
     /** Creates a member without shared volumes. */
@@ -72,7 +80,7 @@ public record NetworkMember(
                                     .map(SharedMount::server)
                                     .distinct()
                                     .toList(),
-                            spec.extras().fileServer()));
+                            spec.extras().fileServer(), AddressSwap.ofVm(picture, vm), picture.find(Kind.CLONES, picture.vms().get(vm).deployment()).isPresent()));
         });
     }
 
@@ -104,5 +112,14 @@ public record NetworkMember(
     /** Returns the address in dotted form. */
     public String addressText() {
         return Subnet.text(address);
+    }
+
+    /** Returns the address that the guest uses for itself. */
+    public int guestAddress() {
+        return swap.seenAs(address);
+    }
+
+    public String guestAddressText() {
+        return Subnet.text(guestAddress());
     }
 }

@@ -62,7 +62,7 @@ public final class Roots {
             Kind.ROLLOUTS,
             Kind.PLANS,
             Kind.QUOTAS,
-            Kind.SCHEDULES,
+            Kind.SCHEDULES, Kind.SNAPSHOT_SCHEDULES, Kind.CLONES,
             Kind.SECRETS,
             Kind.TOKENS,
             Kind.JOIN_TOKENS,
@@ -75,7 +75,7 @@ public final class Roots {
             Kind.PENDING_MOVES,
             Kind.MIGRATIONS,
             Kind.NETWORKS,
-            Kind.ADDRESSES,
+            Kind.ADDRESSES, Kind.ADDRESS_SWAPS,
             Kind.ROUTERS,
             Kind.SERVING,
             Kind.SETTINGS);
@@ -127,6 +127,10 @@ public final class Roots {
             Optional.ofNullable(step.other()).ifPresent(other -> add(other, Kind.VMS, who));
         } else if (value instanceof SnapshotEntry snapshot) {
             add(snapshot.stored(), who);
+        } else if (value instanceof DeploymentSnapshot snapshot) {
+            snapshot.volumes().values().forEach(volume -> manifest(volume.content(), who));
+        } else if (value instanceof RestoreEntry restore) {
+            restore.volumes().values().forEach(volume -> manifest(volume.content(), who));
         } else if (value instanceof BaseEntry base) {
             add(base.disks(), base.linux(), who);
             add(base.boot(), who);

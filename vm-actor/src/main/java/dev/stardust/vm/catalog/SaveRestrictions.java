@@ -28,6 +28,11 @@ public final class SaveRestrictions {
         }
     }
 
+    /** Whether the VM's memory can be saved together with the other users of its shared volumes. */
+    public static boolean canSaveMemory(ResolvedSpec vm) {
+        return whyUnsavable(vm).isEmpty();
+    }
+
     /** Whether a snapshot of the VM holds only its disks, whatever the request includes. */
     public static boolean savesOnlyDisks(ResolvedSpec vm) {
         return !vm.hypervisor().driver().has(Capability.SAVE_MEMORY)

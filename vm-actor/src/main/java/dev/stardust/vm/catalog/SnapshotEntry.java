@@ -212,13 +212,22 @@ public record SnapshotEntry(
 
     /** Returns the spec that restores the original VM to this snapshot, without host directories. */
     public ResolvedSpec back(String snapshot) {
-        return SpecRestore.fromSnapshot(spec, snapshot, spec.name(), spec.networks(), true)
-                .withFolders(List.of());
+        return alone(withDeployment(snapshot)).withFolders(List.of());
+    }
+
+    /** Returns the spec that restores the VM together with its deployment. Internal: not part of the supported API. */
+    public ResolvedSpec withDeployment(String snapshot) {
+        return SpecRestore.fromSnapshot(spec, snapshot, spec.name(), spec.networks(), true);
+    }
+
+    /** The memory of a VM with shared volumes fits only the other VMs of its deployment's snapshot. */
+    private static ResolvedSpec alone(ResolvedSpec restored) {
+        return restored.extras().usesNfs() ? restored.booting() : restored;
     }
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
-        ResolvedSpec clone = SpecRestore.fromSnapshot(whole(snapshot), snapshot, name, networksOfClone(name), false)
+        ResolvedSpec clone = alone(SpecRestore.fromSnapshot(whole(snapshot), snapshot, name, networksOfClone(name), false))
                 .withFolders(List.of());
         boolean replacesOriginal = has(BACKUP) && name.equals(spec.name());
         return replacesOriginal

@@ -260,7 +260,7 @@ public final class VmIndex {
         return members(Table.VOLUME_USERS, volume).keySet();
     }
 
-    Set<String> publishersOf(String port, boolean onCluster) {
+    public Set<String> publishersOf(String port, boolean onCluster) {
         return members(onCluster ? Table.CLUSTER_PORTS : Table.NAT_PORTS, port).keySet();
     }
 

@@ -1,5 +1,7 @@
 package dev.stardust.vm.overlay;
 
+import dev.stardust.vm.catalog.AddressSwap;
+
 import static dev.stardust.vm.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -308,9 +310,7 @@ public final class ClusterNetwork implements AutoCloseable {
         VmPorts ports = reconciler.router().ports;
         try {
             ports.create(
-                    vm.name(),
-                    address,
-                    ClusterSubnet.of(picture).gateway(),
+                    vm.name(), address, AddressSwap.ofVm(picture, vm.name()).seenAs(address), ClusterSubnet.of(picture).gateway(),
                     vm.networks().get(0).mtu(),
                     tap);
         } catch (NetworkException e) {
@@ -349,16 +349,15 @@ public final class ClusterNetwork implements AutoCloseable {
     public Optional<GuestNic> nic(String vm, int mtu, boolean tap) {
         return Optional.ofNullable(reconciler.attached.get(vm)).map(address -> {
             ClusterSubnet subnet = ClusterSubnet.of(catalog.now());
-            RouterNames names = reconciler.router().names;
+            int seen = AddressSwap.ofVm(catalog.now(), vm).seenAs(address);
+RouterNames names = reconciler.router().names;
             return new GuestNic(
                     vm,
                     0,
                     tap ? names.tap(address) : names.outerEnd(address),
                     null,
                     null,
-                    RouterNames.mac(address),
-                    mtu,
-                    text(address) + "/" + subnet.whole().prefixLength(),
+                    RouterNames.mac(seen), mtu, text(seen) + "/" + subnet.whole().prefixLength(),
                     text(subnet.gateway()),
                     List.of());
         });

@@ -134,7 +134,7 @@ record RouterPlan(
                 String port = RouterNames.port(address);
                 String viaPort = "via " + text(subnet.whole().address()) + " dev " + port + " onlink";
                 if (!held.contains(address)) {
-                    neighbour(routes, subnet.whole().address(), port, address);
+                    neighbour(routes, subnet.whole().address(), port, vm.guestAddress());
                 }
                 if (host.equals(self)) {
                     route(routes, address, "main", viaPort);
@@ -147,6 +147,11 @@ record RouterPlan(
                 route(routes, address, "main", viaTunnel.get(host));
             }
         }
+        // The router answers a guest's ARP request only for an address that it has a route to.
+        local().stream()
+                .flatMap(vm -> vm.swap().seen().values().stream())
+                .filter(seen -> !routes.containsKey(routeRemoval(text(seen), "main")))
+                .forEach(seen -> route(routes, seen, "main", "dev " + RouterNames.UPLINK));
         return routes;
     }
 
@@ -175,9 +180,11 @@ record RouterPlan(
 
     /** Returns the reservations of the DHCP server. */
     String leases() {
+        Map<Integer, String> names = new LinkedHashMap<>();
+        // A clone's guest has the addresses of its original, and dnsmasq rejects a second line for them.
+        local().forEach(vm -> names.merge(vm.guestAddress(), "," + vm.vm(), (one, other) -> ""));
         StringBuilder leases = new StringBuilder();
-        local().forEach(vm ->
-                leases.append(RouterNames.mac(vm.address()) + "," + vm.addressText() + "," + vm.vm() + "\n"));
+        names.forEach((address, name) -> leases.append(RouterNames.mac(address) + "," + text(address) + name + "\n"));
         return leases.toString();
     }
 }

@@ -1,5 +1,8 @@
 package dev.stardust.vm.overlay;
 
+import java.util.Set;
+import java.util.TreeSet;
+
 import static dev.stardust.vm.network.Subnet.text;
 
 import dev.stardust.cluster.membership.HostAddress;
@@ -49,6 +52,7 @@ final class RouterRules {
         rules.addSets();
         rules.addBaseChains();
         plan.local().forEach(rules::addVm);
+ plan.local().stream().filter(vm -> !vm.swap().seen().isEmpty()).forEach(rules::addSwap);
         return rules.table;
     }
 
@@ -64,7 +68,13 @@ final class RouterRules {
         return table.elements("map", "ports", "ifname : verdict");
     }
 
+    private Collection<String> swaps(String direction) {
+        return table.elements("map", "swaps_" + direction, "ifname : verdict");
+    }
+
     private void addSets() {
+        swaps("in");
+        swaps("out");
         sources();
         chainsOfPorts();
         Collection<String> nodes = table.elements("set", "nodes", "ipv4_addr . inet_service");
@@ -94,6 +104,7 @@ final class RouterRules {
                 "type filter hook prerouting priority -300;",
                 List.of(
                         dhcp + "ip daddr 255.255.255.255 notrack accept",
+ "iifname vmap @swaps_in",
                         FROM_VM + "iifname . ip saddr != @sources drop",
                         FROM_VM + "ip daddr 127.0.0.0/8 ip daddr != " + NameServer.DOCKER_ADDRESS + " drop",
                         "ip daddr " + plan.subnet() + " ip daddr != { " + own + ", " + text(plan.uplinkAddress())
@@ -133,6 +144,11 @@ final class RouterRules {
                         "oifname \"" + RouterNames.UPLINK + "\" snat to " + own,
                         // Replies then return to this router, wherever the replica runs or moves.
                         "ct mark 1 snat to " + own));
+        // The DHCP server already uses the guest's addresses.
+        table.chain(
+                "deliver",
+                "type filter hook postrouting priority 200;",
+                List.of("ip saddr " + gateway + " udp sport 67 accept", "oifname vmap @swaps_out"));
     }
 
     /** The replicas of a port differ in their guest port or mode only while an update changes it. */
@@ -160,6 +176,36 @@ final class RouterRules {
         return rules;
     }
 
+    /** Translates before the first rule and after the last, so that all others see only real addresses. */
+    private void addSwap(NetworkMember vm) {
+        Map<Integer, Integer> real = new TreeMap<>();
+        vm.swap().seen().forEach((address, seen) -> real.put(seen, address));
+        addSwap(vm, "in", real);
+        addSwap(vm, "out", vm.swap().seen());
+    }
+
+    private void addSwap(NetworkMember vm, String direction, Map<Integer, Integer> addresses) {
+        String port = RouterNames.port(vm.address());
+        String chain = "swap_" + direction + "_" + port;
+        String map = addresses.entrySet().stream()
+                .map(pair -> text(pair.getKey()) + " : " + text(pair.getValue()))
+                .collect(Collectors.joining(", ", " map { ", " }"));
+        swaps(direction).add("\"" + port + "\" : jump " + chain);
+        table.chain(chain, "", List.of("ip saddr set ip saddr" + map, "ip daddr set ip daddr" + map));
+    }
+
+    /** Keeps a clone from reaching its original through a published port, and ends the connections that it has inherited. */
+    private List<String> cloneRules() {
+        List<String> rules = new ArrayList<>(List.of("tcp flags & (syn | rst) == 0 reject with tcp reset"));
+        Set<String> ports = new TreeSet<>();
+        plan.members().forEach(vm -> vm.settings().ports().forEach(port -> ports.add(Integer.toString(port.port().hostPort()))));
+        Set<String> hosts = plan.nodes().stream().map(HostAddress::host).collect(Collectors.toCollection(TreeSet::new));
+        if (!ports.isEmpty() && !hosts.isEmpty()) {
+            rules.add(TCP_OR_UDP + "ip daddr { " + String.join(", ", hosts) + " } th dport { " + String.join(", ", ports) + " } reject with icmp type admin-prohibited");
+        }
+        return rules;
+    }
+
     private void addVm(NetworkMember vm) {
         String port = RouterNames.port(vm.address());
         sources().add("\"" + port + "\" . " + vm.addressText());
@@ -179,7 +225,10 @@ final class RouterRules {
         }
         rules.add("oifname \"" + RouterNames.TUNNEL + "\" ip daddr "
                 + plan.subnet().hostRange() + " accept");
-        rules.add("ip daddr { " + plan.subnet() + ", 169.254.0.0/16 } " + refuse);
+        if (vm.cloned()) {
+ rules.addAll(cloneRules());
+ }
+ rules.add("ip daddr { " + plan.subnet() + ", 169.254.0.0/16 } " + refuse);
         rules.add("ct state invalid drop"); // NAT would let such a packet out with the guest's address.
         rules.add(TCP_OR_UDP + "ip daddr . th dport @nodes " + refuse);
         List<EgressRule> egress = vm.settings().egressRules();

@@ -42,10 +42,10 @@ record VmPorts(RouterNames names) {
         return ports;
     }
 
-    void create(String vm, int address, int gateway, int mtu, boolean tap) {
+    void create(String vm, int address, int guestAddress, int gateway, int mtu, boolean tap) {
         String outer = names.outerEnd(address);
         String port = RouterNames.port(address);
-        String pair = "link add " + outer + " mtu " + mtu + (tap ? "" : " address " + RouterNames.mac(address))
+        String pair = "link add " + outer + " mtu " + mtu + (tap ? "" : " address " + RouterNames.mac(guestAddress))
                 + " type veth peer name " + port + " mtu " + mtu + " address " + RouterNames.GATEWAY_MAC + " netns "
                 + router().name();
         if (tap) {

@@ -47,7 +47,9 @@ final class SnapshotPause {
                 BaseExport.NO_DISKS,
                 !freezesDisks,
                 BaseExport.NO_STATE,
-                !options.savesState());
+                !options.savesState(),
+ BaseExport.HELD,
+ options.barrier() != null);
         if (options.needsGuest() || !resumesGuest) {
             return ofRunning(machine, args, limit);
         }

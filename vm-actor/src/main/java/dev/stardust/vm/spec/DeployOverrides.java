@@ -19,15 +19,21 @@ import java.util.stream.Stream;
  * @param name the deployment's name, or null for the name in the file
  * @param ports the host ports to publish instead, by the host port in the file
  * @param network the cluster network for the interfaces and ports that would use NAT by default, or null
+ * @param cloned the changes for a clone; null for any other deployment
  */
 public record DeployOverrides(
-        String name, Map<Integer, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) String network) {
+        String name, Map<Integer, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) String network, @JsonInclude(JsonInclude.Include.NON_NULL) CloneSettings cloned) {
     public static final DeployOverrides NONE = new DeployOverrides(null, null);
 
     private static final Pattern MAPPING = Pattern.compile("([1-9][0-9]{0,4})=([1-9][0-9]{0,4})");
 
     public DeployOverrides {
         ports = ports == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(ports));
+    }
+
+    /** Creates the overrides of a deployment that is no clone. */
+    public DeployOverrides(String name, Map<Integer, Integer> ports, String network) {
+        this(name, ports, network, null);
     }
 
     /** Creates overrides that leave NAT as the default. */
@@ -37,7 +43,7 @@ public record DeployOverrides(
 
     /** Internal: not part of the supported API. */
     public DeployOverrides withNetwork(String other) {
-        return new DeployOverrides(name, ports, other);
+        return new DeployOverrides(name, ports, other, cloned);
     }
 
     /**

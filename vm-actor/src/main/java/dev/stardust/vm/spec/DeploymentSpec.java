@@ -102,7 +102,9 @@ public record DeploymentSpec(
         for (int i = 0; i < groups.size() && vms.size() <= MAX_VMS; i++) {
             String path = pathOfEntry.apply(i);
             FieldReader group = new FieldReader(errors, path, groups.get(i));
-            List<VmSpec> replicas = VmFields.read(group, file, unused);
+            List<VmSpec> replicas = VmFields.read(group, file, unused).stream()
+                    .map(vm -> file.cloned == null ? vm : file.cloned.confined(vm, file.prefix, group))
+                    .toList();
             order.add(group, replicas);
             for (VmSpec vm : replicas) {
                 String before = pathOfName.putIfAbsent(vm.name(), path);

@@ -25,7 +25,10 @@ final class FileScope {
     /** The default of each VM's {@code recreate}. */
     final boolean recreate;
 
-    final FileServers servers = new FileServers();
+    /** Null unless the deployment is a clone. */
+ final CloneSettings cloned;
+
+final FileServers servers = new FileServers();
 
     private final Map<Integer, Integer> portOverrides;
     private final Set<Integer> unusedOverrides;
@@ -42,7 +45,8 @@ final class FileScope {
             DeployOverrides overrides) {
         this.recreate = recreate;
         this.deployment = deployment;
-        this.prefix = prefixed ? deployment + "-" : "";
+        cloned = overrides.cloned();
+ this.prefix = prefixed || cloned != null ? deployment + "-" : "";
         this.network = network;
         defaultNetwork = overrides.network();
         this.spread = spreads ? deployment : null;
@@ -53,8 +57,16 @@ final class FileScope {
     /** Returns the mapping with the host port that the deploy's options give it. */
     PortForward overridden(PortForward port) {
         unusedOverrides.remove(port.hostPort());
+ if (cloned != null) {
+ return cloned.mapped(port);
+ }
         int hostPort = portOverrides.getOrDefault(port.hostPort(), port.hostPort());
         return new PortForward(hostPort, port.guestPort(), port.address(), port.protocol());
+    }
+
+    /** Returns the prefix of a volume or a network. A clone has its own even of those that the file shares. */
+    String prefixOf(boolean own) {
+        return own || cloned != null ? prefix : "";
     }
 
     /** Returns the overridden ports that no entry has published. */

@@ -15,6 +15,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  *     null, the VM's changes are tracked for its next snapshot
  * @param withoutVolumes true to leave out the volumes of a stopped VM, which other VMs may be using; otherwise null
  * @param patches true if the changes from {@code parent} may be stored as single pages, otherwise null
+ * @param barrier the id of a snapshot of several VMs, all of which pause before any is captured; otherwise null
  */
 public record Keeping(
         boolean quiesce,
@@ -25,12 +26,27 @@ public record Keeping(
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutDisks,
         @JsonInclude(JsonInclude.Include.NON_NULL) String parent,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches,
+ @JsonInclude(JsonInclude.Include.NON_NULL) String barrier) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
     /** The highest zstd level. Higher levels need too much memory. */
     public static final int HIGHEST_LEVEL = 19;
+
+    /** Creates the options for a snapshot of a single VM. */
+    public Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices, Boolean reports, Boolean withoutDisks, String parent, Boolean withoutVolumes, Boolean patches) {
+        this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, patches, null);
+    }
+
+    /**
+     * Returns the options for a running VM of a deployment's snapshot. Internal: not part of the supported API.
+     *
+     * @param parent null to save only the disks
+     */
+    public static Keeping behind(String barrier, String parent) {
+        return new Keeping(false, parent == null, 0, null, null, null, parent, null, true, barrier);
+    }
 
     /** Creates options that store changes as whole windows. */
     public Keeping(
@@ -79,7 +95,7 @@ public record Keeping(
 
     /** Returns whether the guest must be running, as opposed to paused or asleep. */
     public boolean needsGuest() {
-        return quiesce || savesState();
+        return quiesce || savesState() || barrier != null;
     }
 
     /** Returns whether the content of the disks and volumes is stored. */

@@ -36,7 +36,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
                 boolean shared = fields.flag("shared", false);
                 String subpath =
                         fields.text("subpath", null, SUBPATH, "a relative path without '.', '..' or double slashes");
-                VolumeMount volume = volume(fields, file.prefix, shared);
+                VolumeMount volume = volume(fields, file.prefixOf(fields.flag("prefix", true)), shared);
                 path = volume.path();
                 if (shared) {
                     all.shares.add(file.servers.add(fields, volume, subpath));
@@ -72,7 +72,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
     private static VolumeMount volume(FieldReader fields, String prefix, boolean shared) {
         String name = fields.requiredText("name", ANY, "a volume name");
         note(fields, "name", name.isEmpty() ? "" : VolumeMount.wrongName(name));
-        if (fields.flag("prefix", true) && VolumeMount.wrongName(name).isEmpty()) {
+        if (VolumeMount.wrongName(name).isEmpty()) {
             name = prefix + name;
             if (!VolumeMount.wrongName(name).isEmpty()) {
                 fields.error("name", "with the prefix, " + name + " is invalid: " + VolumeMount.wrongName(name));

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
+import dev.stardust.ops.resource.Deployments;
+
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
@@ -73,6 +75,11 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
     @Override
     public Sought seek(String name, boolean remote) {
         return ImagePull.seek(client, name, remote);
+    }
+
+    @Override
+    public boolean isClone(String deployment) {
+        return Stream.of(client.ask(Deployments.LIST, null)).anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
     }
 
     @Override

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
+import dev.stardust.ops.resource.DeploymentSnapshots;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
@@ -98,8 +100,22 @@ public final class DeployCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
+    @Option(names = "--snapshot", description = "Snapshot the whole deployment first, so that 'deployment restore' can undo the deploy.")
+    private boolean snapshot;
+
+    private void saveFirst(ApiClient client, String deployment, PrintWriter err) {
+        if (snapshot && Stream.of(client.ask(Deployments.LIST, null)).anyMatch(one -> one.name().equals(deployment) && one.vms() > 0)) {
+            String saved = DeploymentSnapshotCommands.take(client, deployment, new DeploymentSnapshots.Take(true, "before a deploy")).name();
+            err.println("to undo this deploy with its data, run 'stardust deployment restore " + deployment + " " + saved + "'");
+            err.flush();
+        }
+    }
+
     @Override
     public Integer call() {
+        if (snapshot && (dryRun || planned != null)) {
+            throw new CliException(CliException.USAGE, "--snapshot cannot be combined with --dry-run or --plan: run 'stardust deployment snapshot' instead");
+        }
         if (waits && (detach || dryRun)) {
             throw new CliException(CliException.USAGE, "--wait cannot be combined with --detach or --dry-run");
         }
@@ -169,7 +185,8 @@ public final class DeployCommand implements Callable<Integer> {
                     "unlike Docker, a restarted service keeps the files on its root disk. To discard them, add --force-recreate, or set 'x-stardust: {recreate: true}' in the file");
         }
         err.flush();
-        bound.fill(plan);
+ saveFirst(client, plan.deployment(), err);
+ bound.fill(plan);
         return follow(
                 client,
                 upload(

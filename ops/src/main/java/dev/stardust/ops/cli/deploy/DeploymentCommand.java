@@ -1,5 +1,8 @@
 package dev.stardust.ops.cli.deploy;
 
+import dev.stardust.ops.resource.DeploymentSnapshots;
+import dev.stardust.ops.cli.Units;
+
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
@@ -31,7 +34,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "deployment",
         mixinStandardHelpOptions = true,
-        description = "List, scale, stop, roll back and remove deployments.",
+        description = "List, scale, stop, roll back, snapshot, clone and remove deployments.",
         footer = "stardust deployment ls",
         subcommands = {
             DeploymentCommand.Ls.class,
@@ -43,7 +46,7 @@ import picocli.CommandLine.Spec;
             DeploymentCommand.Stop.class,
             DeploymentCommand.Start.class,
             ServiceRunCommand.class,
-            DeploymentCommand.Quota.class,
+            DeploymentSnapshotCommands.Take.class, DeploymentSnapshotCommands.Ls.class, DeploymentSnapshotCommands.SetSchedule.class, DeploymentSnapshotCommands.Restore.class, DeploymentSnapshotCommands.Clone.class, DeploymentCommand.Quota.class,
             DeploymentCommand.Remove.class
         })
 public final class DeploymentCommand {
@@ -79,14 +82,17 @@ public final class DeploymentCommand {
                         one.upToDate() == null ? "" : one.upToDate() + " of " + wanted,
                         Objects.requireNonNullElse(
                                 one.status(),
-                                one.failing() == null || one.failing() == 0 ? "" : one.failing() + " failing"));
+                                one.failing() == null || one.failing() == 0 ? origin(one) : one.failing() + " failing"));
             }
             table.print(out);
         }
+
+        private static String origin(Summary one) {
+            return one.cloneOf() == null ? "" : "clone of " + one.cloneOf() + (one.expires() == null ? "" : ", until " + Units.time(one.expires()));
+        }
     }
 
-    @Command(
-            name = "inspect",
+    @Command(name = "inspect",
             mixinStandardHelpOptions = true,
             description = "Show a deployment's VMs, their revisions and its file.",
             footer = "stardust deployment inspect shop")
@@ -313,7 +319,7 @@ public final class DeploymentCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove a deployment with its VMs, their disks and its history.", "Volumes are kept."},
+            description = {"Remove a deployment with its VMs, their disks and its history, or one of its snapshots.", "Volumes and snapshots are kept, except those of a clone."},
             footer = "stardust deployment rm --force shop")
     static final class Remove extends SingleDeploymentCommand<Named> {
         @Option(
@@ -323,6 +329,11 @@ public final class DeploymentCommand {
 
         @Override
         protected Named fetch(ApiClient client) {
+            var source = DeploymentSnapshotCommands.Source.of(name);
+            if (source.number() != null) {
+                return DeploymentSnapshotCommands.supporting(client)
+                        .askWith("force=" + force, DeploymentSnapshots.REMOVE, null, source.deployment(), source.number().toString());
+            }
             return Jobs.result(client, Deployments.REMOVE, null, "force=" + force, name);
         }
 

@@ -1,5 +1,9 @@
 package dev.stardust.vm.actor.host;
 
+import dev.stardust.vm.actor.lifecycle.SnapshotBarrier;
+import dev.stardust.vm.actor.BarrierRequest;
+import dev.stardust.vm.actor.ResetVm;
+
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -60,6 +64,7 @@ final class RequestRouter {
     private record Admitted(Runnable handler) implements Command {}
 
     private final String hostId;
+ private final SnapshotBarriers barriers = new SnapshotBarriers();
     private final Map<String, HostedVm> vms;
     private final Function<String, Optional<RemoteMachine>> machines;
     private final GuestTracker guestTracker;
@@ -109,6 +114,8 @@ final class RequestRouter {
                 .onMessage(RunAs.class, by(this::onRunAs))
                 .onMessage(AutoRestart.class, by(this::onAutoRestart))
                 .onMessage(SaveBase.class, by(this::onSaveBase))
+.onMessage(BarrierRequest.class, by(barriers::handle))
+.onMessage(ResetVm.class, by(this::onReset))
                 .onMessage(Reconfigure.class, by(this::onReconfigure))
                 .onMessage(
                         AttachBalloon.class,
@@ -224,11 +231,12 @@ final class RequestRouter {
 
     /** A snapshot does not count as use, because scheduled ones must not keep a VM awake. */
     private void onSaveBase(SaveBase m) {
+ SnapshotBarrier barrier = barriers.open(m);
         submit(
                 m.vm(),
                 missing -> m.replyTo()
                         .tell(BaseSaver.Saved.failed(OperationKind.SNAPSHOT.cannot(m.vm()) + "it is not on this host")),
-                vm -> new SnapshotOperations(vm).take(m));
+                vm -> new SnapshotOperations(vm).take(m, barrier));
     }
 
     private void onReconfigure(Reconfigure m) {
@@ -257,6 +265,10 @@ final class RequestRouter {
     private void onRunAs(RunAs m) {
         SpecRequest request = new SpecRequest(m.spec(), m.freshDisks(), m.anew());
         submitStart(m.vm(), m.replyTo()::tell, vm -> vm.runAs(request, m.replyTo()::tell));
+    }
+
+    private void onReset(ResetVm m) {
+        submitStart(m.vm(), m.replyTo()::tell, vm -> vm.reset(m));
     }
 
     private void onAutoRestart(AutoRestart m) {

@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor.lifecycle;
 
+import dev.stardust.vm.actor.ResetVm;
+
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
@@ -226,6 +228,24 @@ public record LifecycleOperations(VmContext vm) {
                                     ? VmReply.done(vm.name)
                                     : VmReply.failed(vm.name, ErrorCode.REFUSED, Causes.text(failure)));
         });
+    }
+
+    public void reset(ResetVm request) {
+        Consumer<VmReply> reply = request.replyTo()::tell;
+        vm.queue.submit(Operation.lasting(OperationKind.RESTORE, reply, operation -> {
+            if (!vm.state().rests()) {
+                vm.queue.finish(operation);
+                reply.accept(vm.conflict("it is " + vm.state().label()));
+                return;
+            }
+            vm.finishAfter(
+                    operation,
+                    transitions().reset(request.spec(), request.cause()),
+                    (done, failure) -> reply.accept(
+                            failure == null
+                                    ? VmReply.done(vm.name)
+                                    : VmReply.failed(vm.name, ErrorCode.INTERNAL, operation.explain(failure))));
+        }));
     }
 
     /** See {@link HostActor.RunAs}. */

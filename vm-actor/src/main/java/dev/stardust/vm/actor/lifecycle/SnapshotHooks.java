@@ -1,5 +1,15 @@
 package dev.stardust.vm.actor.lifecycle;
 
+import dev.stardust.vm.snapshot.Snapshotter;
+import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.concurrent.CompletionException;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.Map;
+import java.time.Duration;
+import dev.stardust.vm.worker.WorkerException;
+
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.actor.BaseSaver.Moment;
 import dev.stardust.vm.actor.HostActor;
@@ -44,6 +54,32 @@ final class SnapshotHooks {
                         : withProcessesSuspended(moment, vm.name(), agents),
                 () -> agents.setTime(vm.name()),
                 System::nanoTime);
+    }
+
+    /** Pauses the guest when all VMs of the snapshot are ready, and captures it when all are paused. */
+    static Moment behind(SnapshotBarrier barrier, Moment moment, RemoteMachine machine) {
+        return new Moment(
+                moment.line(),
+                moment.ready(),
+                () -> barrier.pass(() -> moment.last().get().thenCompose(done -> pause(machine)))
+                        .exceptionallyCompose(failure -> Snapshotter.releaseExport(machine)
+                                .thenCompose(resumed -> moment.goesOn().get())
+                                .handle((done, alsoFailed) -> {
+                                    throw new CompletionException(Causes.of(failure));
+                                })),
+                moment.goesOn(),
+                moment.safe());
+    }
+
+    private static CompletionStage<?> pause(RemoteMachine machine) {
+        return machine.request(BaseExport.HOLD, Map.of(), Duration.ofMillis(BaseExport.HOLD_LIMIT_MS))
+                .exceptionally(failure -> {
+                    throw Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP
+                            ? new ClusterException(
+                                    ErrorCode.REFUSED,
+                                    "an older Stardust started it: run 'stardust restart " + machine.name() + "' first")
+                            : new CompletionException(Causes.of(failure));
+                });
     }
 
     /** The guest's clocks stop during a long pause. After a short one, setting the time would add more error than it removes. */

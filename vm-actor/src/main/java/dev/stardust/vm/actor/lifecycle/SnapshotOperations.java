@@ -32,12 +32,13 @@ public record SnapshotOperations(VmContext vm) {
         return vm.services.snapshots();
     }
 
-    public void take(HostActor.SaveBase request) {
+    /** @param barrier null for a snapshot of a single VM */
+ public void take(HostActor.SaveBase request, SnapshotBarrier barrier) {
         Consumer<Saved> reply = request.replyTo()::tell;
         Operation snapshot = Operation.lasting(
                 OperationKind.SNAPSHOT,
                 refusal -> reply.accept(Saved.failed(refusal.message())),
-                operation -> track(operation, begin(request), reply));
+                operation -> track(operation, begin(request, barrier), reply));
         boolean needsGuest = request.how().needsGuest() || !request.when().isEmpty();
         vm.queue.submit(new SleepOperations(vm).withGuest(snapshot, () -> needsGuest ? Need.RUNNING : Need.NOTHING));
     }
@@ -63,7 +64,7 @@ public record SnapshotOperations(VmContext vm) {
         }
     }
 
-    private CompletionStage<Saved> begin(HostActor.SaveBase request) {
+    private CompletionStage<Saved> begin(HostActor.SaveBase request, SnapshotBarrier barrier) {
         Keeping how = request.how();
         boolean disksOnly = !how.needsGuest();
         RemoteMachine machine = vm.state() == VmState.RUNNING || (disksOnly && vm.state() == VmState.PAUSED)
@@ -71,13 +72,17 @@ public record SnapshotOperations(VmContext vm) {
                 : null;
         // A sleeping VM has no machine, so its disks are saved like those of a stopped one.
         boolean stopped = vm.state().rests() || (disksOnly && vm.state() == VmState.SLEEPING);
-        if (machine == null && !(stopped && request.when().isEmpty())) {
+        if (machine == null && !(stopped && request.when().isEmpty() && barrier == null)) {
             return impossible();
         }
         VmRecord record = vm.transitions.record();
         if (machine != null && how.savesState()) {
             SaveRestrictions.requireSavableDisks(record.spec());
-            SaveRestrictions.requireSavableMemory(record.spec());
+            if (barrier == null) {
+ SaveRestrictions.requireSavableMemory(record.spec());
+ } else {
+ record.spec().requireSavable(); // The other users of its shared volumes are saved with it.
+ }
         }
         if (machine == null && how.withoutVolumes() != null) {
             record = record.withSpec(record.spec().withVolumes(List.of()));
@@ -92,25 +97,20 @@ public record SnapshotOperations(VmContext vm) {
             return CompletableFuture.completedStage(Saved.failed(e.getMessage()));
         }
         try {
-            return save(record, machine, request);
+            return save(record, machine, request, barrier);
         } finally {
             saver().finished(vm.name).thenRun(unlock);
         }
     }
 
     /** @param machine null for a stopped or sleeping VM */
-    private CompletionStage<Saved> save(VmRecord record, RemoteMachine machine, HostActor.SaveBase request) {
+    private CompletionStage<Saved> save(VmRecord record, RemoteMachine machine, HostActor.SaveBase request, SnapshotBarrier barrier) {
         Keeping how = request.how();
-        return machine == null
-                ? unlessRemoved(saver().saveDisks(record, how))
-                : saver().save(
-                                record,
-                                machine,
-                                SnapshotHooks.of(
-                                        request,
-                                        record.spec(),
-                                        vm.services.guests().agents()),
-                                how);
+        if (machine == null) {
+            return unlessRemoved(saver().saveDisks(record, how));
+        }
+        var hooks = SnapshotHooks.of(request, record.spec(), vm.services.guests().agents());
+        return saver().save(record, machine, barrier == null ? hooks : SnapshotHooks.behind(barrier, hooks, machine), how);
     }
 
     /** A stopped VM's disk that is deleted before it is frozen would count as unchanged. */

@@ -65,6 +65,18 @@ final class StartSequence {
         return record.withSpec(disks ? wanted : wanted.onDisksOf(record.spec()));
     }
 
+    /** Completes a {@link #changeSpec} with fresh disks, which otherwise waits for the next start. */
+    CompletionStage<Void> resetNow(VmRecord record) {
+        CompletionStage<Void> released = machine.takeReleased();
+        resetsVolumes = false;
+        CompletionStage<Void> saved = writer.idle()
+                .thenCompose(done -> released)
+                .thenCompose(done -> host.save(record))
+                .thenCompose(done -> host.refill(record.spec()));
+        writer.append(saved);
+        return saved;
+    }
+
     /** Returns the record for a new run. A VM that has run before boots from its disks. */
     VmRecord newRun(VmRecord record) {
         note = "";

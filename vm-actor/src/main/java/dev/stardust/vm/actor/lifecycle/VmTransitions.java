@@ -251,6 +251,13 @@ final class VmTransitions {
                 stopped -> {});
     }
 
+    /** Gives a stopped VM the disks and the saved memory of {@code spec}. */
+    CompletionStage<Void> reset(ResolvedSpec spec, StopCause cause) {
+        record = restarts.stopped(starts.changeSpec(record, spec, true), cause).withStopCause(cause);
+        publish();
+        return starts.resetNow(record);
+    }
+
     /** Lets a restart end with its stop. Returns false if its start has begun. */
     boolean cancelRestart() {
         boolean pending = restart != null;

@@ -1,5 +1,7 @@
 package dev.stardust.vm.export.worker;
 
+import dev.stardust.cluster.background.Background;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -34,6 +36,7 @@ final class VmExport {
 
     private final HostedMachine vm;
     private final WriteHistory history;
+ private final GuestHold hold;
     private volatile MemoryRounds rounds;
     private volatile boolean ends;
     private final List<MemoryTransfer.Copy> blocks = new ArrayList<>();
@@ -41,6 +44,11 @@ final class VmExport {
     private VmExport(HostedMachine vm) {
         this.vm = vm;
         history = new WriteHistory(vm);
+        hold = vm.machine() instanceof MountedDisks disks
+                ? new GuestHold(disks::freeze, disks::thaw)
+                : new GuestHold(
+                        () -> vm.machine().pause().toCompletableFuture().join(),
+                        () -> vm.machine().resume().toCompletableFuture().exceptionally(hasExited -> null).join());
     }
 
     static Map<String, WorkerOp> ops() {
@@ -50,7 +58,9 @@ final class VmExport {
                 op(all, VmExport::export),
                 BaseExport.MOMENT,
                 op(all, VmExport::pauseAndExport),
-                BaseExport.AHEAD,
+                BaseExport.HOLD,
+ op(all, (export, args) -> export.hold()),
+ BaseExport.AHEAD,
                 op(all, VmExport::preCopy),
                 BaseExport.OWN,
                 op(all, VmExport::exportPrivatePages),
@@ -94,6 +104,9 @@ final class VmExport {
 
     private void end() {
         ends = true;
+ if (!(vm.machine() instanceof MountedDisks)) {
+ hold.takeOver(); // A guest that is being destroyed must not run again.
+ }
         MemoryRounds underWay = rounds;
         if (underWay != null) {
             underWay.abandon();
@@ -109,6 +122,20 @@ final class VmExport {
                 args.path(BaseExport.PARENT).textValue(),
                 args.path(BaseExport.MAX_PAGES).asLong());
         return NO_LAYERS;
+    }
+
+    private Reply hold() {
+        Background.shared().after("hold-" + vm.name(), BaseExport.HOLD_LIMIT_MS, hold.begin());
+        return NO_LAYERS;
+    }
+
+    /** Returns whether the guest is paused already, and must now be resumed by the caller. */
+    private boolean takeHold(JsonNode args) throws IOException {
+        boolean held = hold.takeOver();
+        if (!held && args.path(BaseExport.HELD).asBoolean()) {
+            throw new IOException("it has resumed, because the other VMs of the snapshot took too long");
+        }
+        return held;
     }
 
     private Reply stored(JsonNode args) {
@@ -133,8 +160,11 @@ final class VmExport {
 
     private Taken exportMounted(MountedDisks disks, JsonNode args) throws IOException {
         long beganNs = System.nanoTime();
-        try {
-            disks.freeze();
+ boolean held = takeHold(args);
+ try {
+ if (!held) {
+ disks.freeze();
+ }
             return new Taken(
                     freeze(args).layers(), new byte[0], TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
         } finally {
@@ -150,8 +180,9 @@ final class VmExport {
         beginBlocks(args);
         long beganNs = System.nanoTime();
         byte[] state;
-        Reply frozen;
-        try {
+ Reply frozen;
+ takeHold(args);
+ try {
             machine.pause().toCompletableFuture().join();
             // Other systems support only disk snapshots, and the state would include all of RAM.
             state = HostSystem.IS_LINUX && !args.path(BaseExport.NO_STATE).asBoolean()
@@ -230,6 +261,7 @@ final class VmExport {
     }
 
     private synchronized Reply done() {
+ hold.release();
         closeBlocks();
         closeRounds();
         return NO_LAYERS;

@@ -31,7 +31,7 @@ final class ClusterNames {
             names.add(member.settings().shortName(member.vm()));
             names.forEach(name ->
                     byName.computeIfAbsent(name, key -> new ArrayList<>()).add(member));
-            byReverseName.put(Subnet.text(Integer.reverseBytes(member.address())) + ".in-addr.arpa", member);
+            byReverseName.put(reverseName(member.address()), member);
             if (entry.local()) {
                 clients.put(member.addressText(), member);
             }
@@ -74,9 +74,18 @@ final class ClusterNames {
 
     /** Returns the full name of the VM that a name below {@code in-addr.arpa} stands for. */
     Optional<String> reverse(NetworkMember client, String name) {
-        return Optional.ofNullable(byReverseName.get(name)).flatMap(member -> member.settings().networks().stream()
+        String real = client.swap().seen().entrySet().stream()
+                .filter(pair -> reverseName(pair.getValue()).equals(name))
+                .map(pair -> reverseName(pair.getKey()))
+                .findFirst()
+                .orElse(name);
+        return Optional.ofNullable(byReverseName.get(real)).flatMap(member -> member.settings().networks().stream()
                 .filter(client.settings().networks()::contains)
                 .findFirst()
                 .map(network -> member.vm() + "." + network + ".internal"));
+    }
+
+    private static String reverseName(int address) {
+        return Subnet.text(Integer.reverseBytes(address)) + ".in-addr.arpa";
     }
 }

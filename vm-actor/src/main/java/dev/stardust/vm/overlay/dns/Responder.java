@@ -1,5 +1,7 @@
 package dev.stardust.vm.overlay.dns;
 
+import dev.stardust.vm.catalog.AddressSwap;
+
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.network.EgressRule;
 import java.io.IOException;
@@ -61,7 +63,7 @@ record Responder(Upstream upstream, Consumer<String> firewall, Consumer<NetworkM
         }
         Optional<List<NetworkMember>> found = names.find(client, name);
         if (found.isPresent()) {
-            return Optional.of(addresses(query, found.get()));
+            return Optional.of(addresses(query, found.get(), client.swap()));
         }
         // A rule for a range or a port is useless without the names of its servers.
         if (client.settings().egress() != null
@@ -82,7 +84,7 @@ record Responder(Upstream upstream, Consumer<String> firewall, Consumer<NetworkM
                 .toLowerCase(Locale.ROOT);
     }
 
-    private static Message addresses(Message query, List<NetworkMember> members) {
+    private static Message addresses(Message query, List<NetworkMember> members, AddressSwap swap) {
         Record question = query.getQuestion();
         Message response = response(query, members.isEmpty() ? Rcode.NXDOMAIN : Rcode.NOERROR);
         response.getHeader().setFlag(Flags.AA);
@@ -91,7 +93,7 @@ record Responder(Upstream upstream, Consumer<String> firewall, Consumer<NetworkM
             Collections.shuffle(shuffled);
             shuffled.stream().limit(MAX_ADDRESSES).forEach(member -> {
                 byte[] address = ByteBuffer.allocate(Integer.BYTES)
-                        .putInt(member.address())
+                        .putInt(swap.seenAs(member.address()))
                         .array();
                 response.addRecord(new ARecord(question.getName(), DClass.IN, TTL_S, address), Section.ANSWER);
             });

@@ -1,0 +1,56 @@
+package dev.stardust.ops.deployment;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Catalog;
+import java.time.Instant;
+import java.util.Map;
+import java.util.List;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.background.Background;
+import java.util.function.Supplier;
+import dev.stardust.vm.catalog.Picture;
+
+/** Removes the clones whose time is up, while this node is the leader. Internal: not part of the supported API. */
+public final class CloneExpiry implements AutoCloseable {
+    private static final long POLL_MS = 2_000;
+
+    private final Lane lane = Background.shared().lane("clone-expiry");
+
+    /** @param member supplies the services, or empty while this node is in no cluster */
+    public CloneExpiry(Supplier<Optional<Services>> member) {
+        lane.every(POLL_MS, "removing the expired clones", () -> member.get().ifPresent(CloneExpiry::removeExpired));
+    }
+
+    /** What a removal needs. */
+    public record Services(Catalog catalog, EventLog events, Supplier<DeploymentChanges> changes) {}
+
+    private static void removeExpired(Services services) {
+        if (services.catalog().leaderTerm().isEmpty() || expired(services.catalog().now()).isEmpty()) {
+            return;
+        }
+        // This node's view may still show a clone whose name has been used again.
+        CompletableFuture.allOf(expired(services.catalog().current().toCompletableFuture().join()).stream()
+                        .map(name -> services.changes()
+                                .get()
+                                .remove(name, true)
+                                .thenRun(() -> services.events().add("deployment", name, "the clone has expired, and was removed"))
+                                .toCompletableFuture())
+                        .toArray(CompletableFuture[]::new))
+                .join();
+    }
+
+    static List<String> expired(Picture picture) {
+        return picture.all(Kind.CLONES).entrySet().stream()
+                .filter(each -> each.getValue().expires() != null && Instant.parse(each.getValue().expires()).isBefore(Instant.now()))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    @Override
+    public void close() {
+        lane.shutdownNow();
+    }
+}

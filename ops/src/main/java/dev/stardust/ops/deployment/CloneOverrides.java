@@ -1,0 +1,94 @@
+package dev.stardust.ops.deployment;
+
+import java.io.IOException;
+import java.util.TreeSet;
+import dev.stardust.vm.catalog.Kind;
+import java.net.ServerSocket;
+import java.net.InetAddress;
+import java.util.TreeMap;
+import java.util.Map;
+import java.util.stream.IntStream;
+import dev.stardust.vm.spec.CloneSettings;
+import java.util.Set;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.stream.Stream;
+import dev.stardust.ops.input.SpecParser;
+import dev.stardust.vm.spec.DeployOverrides;
+import java.util.stream.Collectors;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Revision;
+
+/** Turns the options of a deploy into those of a clone. A clone keeps its ports, and gets free ones for the ports that are new in its file. */
+final class CloneOverrides {
+    /** Below the kernel's ephemeral ports. */
+    private static final int FIRST_PORT = 20_000;
+
+    private static final int PORTS = 10_000;
+
+    private CloneOverrides() {}
+
+    /** Returns the revision unchanged unless it is deployed to a clone. */
+    static Revision forDeploy(Picture picture, Revision given, String text) {
+        if (picture.all(Kind.CLONES).isEmpty()) {
+            return given;
+        }
+        String name = SpecParser.parse(given.file(), text, given.counts(), given.overridesOrNone()).name();
+        return picture.find(Kind.CLONES, name)
+                .map(entry -> Revision.all(picture, name).lastEntry().getValue().overridesOrNone())
+                .map(last -> given.overriding(completed(picture, given, text, name, last.cloned(), given.overridesOrNone().ports())))
+                .orElse(given);
+    }
+
+    /** @param chosen the user's host port for some ports of the file */
+    static DeployOverrides completed(Picture picture, Revision file, String text, String name, CloneSettings had, Map<Integer, Integer> chosen) {
+        String network = file.overridesOrNone().network();
+        DeploymentSpec plain = SpecParser.parse(file.file(), text, file.counts(), new DeployOverrides(null, null, network));
+        Set<Integer> inFile = plain.vms().stream()
+                .flatMap(vm -> vm.networks().stream())
+                .filter(nic -> nic.cluster() != null)
+                .flatMap(nic -> nic.cluster().ports().stream())
+                .map(port -> port.port().hostPort())
+                .collect(Collectors.toCollection(TreeSet::new));
+        for (int port : chosen.keySet()) {
+            if (!inFile.contains(port)) {
+                throw new ClusterException(ErrorCode.USAGE, "cannot map port " + port + ": no VM of the file publishes it on a cluster network");
+            }
+        }
+        Map<Integer, Integer> ports = new TreeMap<>(had.ports());
+        ports.putAll(chosen);
+        for (int port : inFile) {
+            if (!ports.containsKey(port)) {
+                ports.put(port, freePort(picture, name + port, Set.copyOf(ports.values())));
+            }
+        }
+        Set<Integer> exposed = new TreeSet<>(had.exposed());
+        exposed.addAll(chosen.keySet());
+        return new DeployOverrides(name, null, network, new CloneSettings(had.originals(), had.egress(), ports, exposed));
+    }
+
+    /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */
+    private static int freePort(Picture picture, String seed, Set<Integer> taken) {
+        return IntStream.range(0, PORTS)
+                .map(step -> FIRST_PORT + Math.floorMod(Sha256.of(seed).hashCode() % PORTS + step, PORTS))
+                .filter(port -> !taken.contains(port) && !isPublished(picture, port) && canListen(port))
+                .findFirst()
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.REFUSED, "no port from " + FIRST_PORT + " on is free for the clone: choose its ports with --port"));
+    }
+
+    private static boolean isPublished(Picture picture, int port) {
+        return Stream.of(Integer.toString(port), port + "/udp")
+                .anyMatch(key -> !picture.index().publishersOf(key, true).isEmpty() || !picture.index().publishersOf(key, false).isEmpty());
+    }
+
+    private static boolean canListen(int port) {
+        try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+            return socket.isBound();
+        } catch (IOException e) {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,203 @@
+package dev.stardust.scheduler.actor;
+
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Catalog;
+import java.time.Duration;
+import java.util.function.Function;
+import java.util.concurrent.locks.LockSupport;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.HostState;
+import java.util.List;
+import dev.stardust.scheduler.host.HostWatch;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import java.util.Objects;
+import java.util.ArrayList;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.util.stream.Stream;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.spec.Startup;
+import java.util.concurrent.CompletionStage;
+import dev.stardust.vm.catalog.RestoreEntry;
+import dev.stardust.vm.actor.ResetVm;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.spec.StartOrder;
+import java.util.function.Consumer;
+import dev.stardust.vm.actor.VmView;
+import java.util.Optional;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.concurrent.TimeUnit;
+import java.util.TreeMap;
+import java.util.Map;
+import dev.stardust.vm.actor.VolumeOrder;
+import java.util.Collection;
+import dev.stardust.scheduler.deploy.StartGate;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.cluster.retry.Retry;
+import org.apache.pekko.actor.typed.ActorRef;
+import java.util.function.Supplier;
+import dev.stardust.scheduler.deploy.HealthGate;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.protocol.Causes;
+
+import dev.stardust.vm.volume.HostTasks.Subject;
+
+/**
+ * The requests that a {@link RestoreExecutor} sends to the hosts. Each can be repeated. Blocks.
+ *
+ * @param current returns the cluster state, and throws if this leader must not continue
+ */
+record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** Whether a VM cannot be running, because its host is dead. */
+    static boolean isKilled(Picture picture, RestoreEntry entry, String vm) {
+        return entry.fenced().contains(vm) && picture.hasKilled(picture.placed(vm).host(), vm);
+    }
+
+    void resetAll(Picture picture, String deployment, RestoreEntry entry) {
+        Collection<String> all = picture.index().vmsOf(deployment);
+        each(all.stream().filter(vm -> !isKilled(picture, entry, vm)), vm -> stop(picture, vm));
+        current.get();
+        each(entry.volumes().keySet().stream().filter(picture.volumes()::containsKey), volume -> replace(picture, volume, entry.volumes().get(volume)));
+        current.get();
+        each(all.stream().filter(entry.vms()::contains), vm -> reset(picture, vm, entry.started().contains(vm) ? StopCause.DEPLOYMENT_RESTORE : StopCause.AS_IN_SNAPSHOT));
+    }
+
+    private static void each(Stream<String> names, Function<String, CompletionStage<VmReply>> request) {
+        CompletableFuture.allOf(names.map(name -> request.apply(name)
+                                .thenAccept(reply -> {
+                                    if (!reply.ok()) {
+                                        throw new ClusterException(reply.code(), name + ": " + reply.message());
+                                    }
+                                })
+                                .toCompletableFuture())
+                        .toArray(CompletableFuture[]::new))
+                .join();
+    }
+
+    private CompletionStage<VmReply> ask(Picture picture, String vm, Function<ActorRef<VmReply>, HostActor.Command> message) {
+        String host = picture.placed(vm).host();
+        return HostWatch.watching(
+                catalog, picture, host, new LongRequests(hosts, picture, host, Subject.ofVm(vm)).ask(TIMEOUT, "restoring VM " + vm, message));
+    }
+
+    /** A stop responds before a start in progress has ended, so the state is checked too. */
+    private CompletionStage<VmReply> stop(Picture picture, String vm) {
+        return ask(picture, vm, replyTo -> new HostActor.Act(vm, HostActor.Verb.STOP, null, StopCause.DEPLOYMENT_RESTORE, replyTo))
+                .thenCompose(reply -> reply.code() == ErrorCode.NOT_FOUND
+                        ? CompletableFuture.completedStage(VmReply.done(vm))
+                        : hosts.look(picture.placed(vm).host(), vm)
+                                .thenApply(view -> view.filter(StartGate::isDown).isPresent()
+                                        ? VmReply.done(vm)
+                                        : VmReply.failed(vm, ErrorCode.CONFLICT, reply.ok() ? "it has not stopped yet" : reply.message())));
+    }
+
+    private CompletionStage<VmReply> replace(Picture picture, String volume, VolumeSnapshot content) {
+        return new SnapshotDesk(catalog, hosts)
+                .<VolumeOrder.Done>ask(
+                        picture,
+                        picture.volumes().get(volume).host(),
+                        Subject.ofVolume(volume),
+                        "restoring volume " + volume,
+                        replyTo -> new VolumeOrder(VolumeOrder.Verb.REPLACE, volume, content.sizeMib(), content.content(), replyTo))
+                .thenApply(VolumeOrder.Done::reply);
+    }
+
+    private CompletionStage<VmReply> reset(Picture picture, String vm, StopCause cause) {
+        ResolvedSpec spec = picture.vms().get(vm).spec();
+        Supplier<CompletionStage<VmReply>> reset = () -> ask(picture, vm, replyTo -> new ResetVm(vm, spec, cause, replyTo));
+        return reset.get().thenCompose(reply -> reply.code() != ErrorCode.NOT_FOUND
+                ? CompletableFuture.completedStage(reply)
+                : ask(picture, vm, replyTo -> new HostActor.StartVm(vm, spec, picture.placed(vm).epoch(), cause, replyTo))
+                        .thenCompose(added -> added.ok() ? reset.get() : CompletableFuture.completedStage(added)));
+    }
+
+    /**
+     * Resumes the VMs that have memory at once, and boots the others in the order of their dependencies. Returns the failures, or
+     * empty if the restore must be repeated, because a host has died with a VM that cannot fail over yet.
+     */
+    Optional<List<String>> startAll(RestoreEntry entry) {
+        Picture picture = current.get();
+        List<VmEntry> vms = entry.started().stream().map(picture.vms()::get).filter(Objects::nonNull).toList();
+        StartOrder order = new StartOrder(vms.stream().map(VmEntry::ruled));
+        Map<String, CompletableFuture<VmReply>> starts = new TreeMap<>();
+        Consumer<VmEntry> start = vm -> starts.computeIfAbsent(vm.spec().name(), this::start);
+        vms.stream().filter(vm -> !StartSource.of(vm.spec()).isColdBoot()).forEach(start);
+        List<String> failures = new ArrayList<>();
+        for (List<VmEntry> stage : order.stages(vms, VmEntry::ruled)) {
+            stage.forEach(start);
+            for (VmEntry vm : stage) {
+                String name = vm.spec().name();
+                boolean awaited = starts.size() < vms.size() && order.awaited(vm.ruled()).filter(Startup.Condition.HEALTHY::equals).isPresent();
+                Optional<VmReply> result = await(entry, vm.spec(), starts.get(name).join(), awaited);
+                if (result.isEmpty()) {
+                    return Optional.empty();
+                }
+                if (!result.get().ok()) {
+                    failures.add("VM " + name + " was restored, but does not run: " + result.get().message());
+                }
+            }
+        }
+        return Optional.of(failures);
+    }
+
+    /** An earlier leader may have started the VM. One that has run since its reset boots, so memory is never resumed twice. */
+    private CompletableFuture<VmReply> start(String vm) {
+        Picture picture = current.get();
+        return CompletableFuture.completedFuture(vm)
+                .thenCompose(name -> hosts.look(picture.placed(vm).host(), vm))
+                .thenCompose(view -> view.filter(seen -> !StartGate.isDown(seen)).isPresent()
+                        ? CompletableFuture.completedStage(VmReply.done(vm))
+                        : ask(picture, vm, replyTo -> new HostActor.Act(vm, HostActor.Verb.START, replyTo)))
+                .exceptionally(failure -> VmReply.failed(vm, ErrorCode.TIMEOUT, Causes.text(failure)));
+    }
+
+    private Optional<VmReply> await(RestoreEntry entry, ResolvedSpec spec, VmReply started, boolean untilHealthy) {
+        String vm = spec.name();
+        StartGate start = new StartGate(spec, nowMs());
+        HealthGate health = HealthGate.untilVerdict(spec, StartGate.BOOT_S, nowMs(), Integer.MAX_VALUE);
+        Retry again = RetryPolicy.POLL.withinSeconds(StartGate.BOOT_S).start();
+        for (VmReply reply = started; ; LockSupport.parkNanos(POLL_NS)) {
+            Picture picture = current.get();
+            if (!picture.placements().containsKey(vm)) {
+                return Optional.of(VmReply.failed(vm, ErrorCode.NOT_FOUND, "it was removed"));
+            }
+            String host = picture.placed(vm).host();
+            boolean failsOver = picture.find(Kind.GUARDS, vm).isPresent();
+            if (!failsOver && isKilled(picture, entry, vm)) {
+                return Optional.empty();
+            }
+            if (!failsOver && picture.stateOf(host) == HostState.DEAD) {
+                return Optional.of(VmReply.failed(vm, ErrorCode.REFUSED, "its host " + picture.hostName(host) + " has died"));
+            }
+            if (reply.ok()) {
+                VmView view = hosts.look(host, vm).toCompletableFuture().join().orElse(null);
+                Optional<VmReply> verdict = untilHealthy ? health.observe(view, nowMs()) : start.observe(view, nowMs());
+                if (verdict.isPresent()) {
+                    return verdict;
+                }
+            } else if (isTransient(reply) && again.failed()) {
+                reply = start(vm).join();
+            } else {
+                return Optional.of(reply);
+            }
+        }
+    }
+
+    /** The host did not respond, or is still starting. */
+    private static boolean isTransient(VmReply reply) {
+        return reply.code() == ErrorCode.TIMEOUT || (!reply.startWasTried() && reply.code() != ErrorCode.CONFLICT);
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+}

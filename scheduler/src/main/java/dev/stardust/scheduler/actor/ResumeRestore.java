@@ -1,0 +1,32 @@
+package dev.stardust.scheduler.actor;
+
+import java.util.Set;
+import java.util.List;
+import org.apache.pekko.actor.typed.ActorRef;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.Picture;
+
+import dev.stardust.cluster.registry.Change;
+
+/** The leader's request to itself to finish a restore that an earlier leader has begun. */
+record ResumeRestore(String deployment, String id, ActorRef<Scheduler.Decided> replyTo) implements SchedulerRequest {
+    @Override
+    public String newId() {
+        return id;
+    }
+
+    @Override
+    public WishPlan plan(Picture picture) {
+        if (picture.find(Kind.RESTORES, deployment).filter(stored -> stored.id().equals(id)).isEmpty()) {
+            throw new ClusterException(ErrorCode.NOT_FOUND, "the restore has already finished");
+        }
+        return new WishPlan(Set.of(), List.of(), new Change<>(List.of(), List.of(), null), RestoreExecutor.work(deployment, id));
+    }
+
+    @Override
+    public boolean isLong() {
+        return true;
+    }
+}

@@ -1,0 +1,67 @@
+package dev.stardust.scheduler.actor;
+
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import org.slf4j.LoggerFactory;
+import dev.stardust.vm.catalog.Catalog;
+import java.time.Instant;
+import java.util.Set;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import java.util.List;
+import dev.stardust.cluster.protocol.ErrorCode;
+import org.slf4j.Logger;
+import org.apache.pekko.actor.typed.ActorRef;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.scheduler.snapshot.DeploymentSchedules;
+import dev.stardust.vm.catalog.Picture;
+
+import dev.stardust.cluster.registry.Change;
+
+/** A scheduler request to snapshot a whole deployment. Its VMs can be neither moved nor deployed meanwhile. Internal: not part of the supported API. */
+public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef<Scheduler.Decided> replyTo)
+        implements SchedulerRequest, ClusterMessage {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotDeployment.class);
+
+    @Override
+    public WishPlan plan(Picture picture) {
+        return new WishPlan(
+                Set.copyOf(DeploymentSnapshotter.members(picture, request.deployment())),
+                List.of(),
+                new Change<>(List.of(), List.of(), null),
+                (catalog, hosts, progress) -> catalog.holding(() -> catalog.current()
+                                .thenApplyAsync(
+                                        now -> new DeploymentSnapshotter(catalog, hosts, now, request).take(),
+                                        Background.shared().executor("snapshot-" + request.deployment())))
+                        .exceptionally(failure -> {
+                            String why = "cannot snapshot deployment " + request.deployment() + ": " + Causes.text(failure);
+                            LOG.warn("{}", why);
+                            throw new ClusterException(ErrorCode.REFUSED, why);
+                        })
+                        .thenCompose(name -> expire(catalog, new SnapshotDesk(catalog, hosts))));
+    }
+
+    /** A snapshot with a protected VM stays. */
+    private CompletionStage<Void> expire(Catalog catalog, SnapshotDesk desk) {
+        return catalog.current().thenCompose(picture -> {
+            CompletionStage<Void> done = CompletableFuture.completedStage(null);
+            for (String name : DeploymentSchedules.expired(picture, request.deployment(), Instant.now())) {
+                done = done.thenCompose(before -> desk.removeWhole(name, false).handle((removed, failure) -> {
+                    if (failure != null) {
+                        LOG.info("keeping the expired snapshot {}: {}", name, Causes.text(failure));
+                    }
+                    return null;
+                }));
+            }
+            return done;
+        });
+    }
+
+    @Override
+    public boolean isLong() {
+        return true;
+    }
+}

@@ -1,0 +1,57 @@
+package dev.stardust.scheduler.snapshot;
+
+import java.util.HashMap;
+import dev.stardust.vm.catalog.Kind;
+import java.util.UUID;
+import java.time.Instant;
+import java.util.Map;
+import java.time.Duration;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
+import java.util.List;
+import java.util.stream.Stream;
+import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
+
+/**
+ * Decides which deployments are due for a scheduled snapshot, and which of their snapshots have expired. The existing snapshots
+ * determine that, so a new leader continues the schedule. Not thread-safe. Internal: not part of the supported API.
+ */
+public final class DeploymentSchedules {
+    /** A snapshot that failed, or is still being taken, is tried again after this time. */
+    private static final int RETRY_S = 60;
+
+    private static final Duration CLONE_SNAPSHOT_LIFE = Duration.ofHours(1);
+
+private final Map<String, Instant> notBefore = new HashMap<>();
+
+    /** Returns the snapshots to take now. */
+    public List<DeploymentSnapshotter.Request> due(Picture picture, Instant now) {
+        notBefore.values().removeIf(now::isAfter);
+        List<DeploymentSnapshotter.Request> due = new ArrayList<>();
+        picture.all(Kind.SNAPSHOT_SCHEDULES).forEach((deployment, schedule) -> {
+            boolean recent = newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE)
+                    .anyMatch(each -> Instant.parse(each.getValue().made()).plusSeconds(schedule.everyS()).isAfter(now));
+            if (!recent && notBefore.putIfAbsent(deployment, now.plusSeconds(Math.min(RETRY_S, schedule.everyS()))) == null) {
+                due.add(new DeploymentSnapshotter.Request(
+                        UUID.randomUUID().toString(), deployment, schedule.memory(), null, DeploymentSnapshot.Origin.SCHEDULE, List.of()));
+            }
+        });
+        return due;
+    }
+
+    /** Returns the scheduled snapshots beyond the number to keep, and the earlier ones that were taken only for a clone. */
+    public static List<String> expired(Picture picture, String deployment, Instant now) {
+        return Stream.concat(
+                picture.find(Kind.SNAPSHOT_SCHEDULES, deployment).stream()
+                        .flatMap(schedule -> newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE).skip(schedule.keep())),
+                newestFirst(picture, deployment, DeploymentSnapshot.Origin.CLONE)
+                        .filter(each -> Instant.parse(each.getValue().made()).plus(CLONE_SNAPSHOT_LIFE).isBefore(now)))
+                .map(each -> DeploymentSnapshot.name(deployment, each.getKey()))
+                .toList();
+    }
+
+    private static Stream<Map.Entry<Integer, DeploymentSnapshot>> newestFirst(Picture picture, String deployment, DeploymentSnapshot.Origin origin) {
+        return DeploymentSnapshot.all(picture, deployment).descendingMap().entrySet().stream()
+                .filter(each -> each.getValue().origin() == origin);
+    }
+}

@@ -1,0 +1,292 @@
+package dev.stardust.scheduler.snapshot;
+
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.StoredState;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
+import java.util.function.Function;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import java.util.List;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VmPolicy;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.cluster.retry.RetryPolicy;
+import java.util.NavigableMap;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.SaveRestrictions;
+import java.util.TreeSet;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.TreeMap;
+import java.time.Instant;
+import java.util.Map;
+import dev.stardust.vm.actor.VolumeOrder;
+import java.util.function.Predicate;
+import dev.stardust.scheduler.deploy.StartGate;
+import java.util.Set;
+import dev.stardust.cluster.registry.Compare;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.catalog.Picture;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.volume.HostTasks.Subject;
+
+/**
+ * Takes one snapshot of a whole deployment, on the leader. Stopped VMs and the volumes that no running VM writes to are saved
+ * first, and must stay untouched until the running VMs are captured. Blocks. Internal: not part of the supported API.
+ */
+public final class DeploymentSnapshotter {
+    /** An earlier snapshot keeps a volume busy while it is rebased. */
+    private static final RetryPolicy BUSY = RetryPolicy.POLL.withinSeconds(60);
+
+    /**
+     * What to save.
+     *
+     * @param id identifies the request, and its barrier
+     * @param volumes further volumes to include, if they exist
+     */
+    public record Request(String id, String deployment, boolean memory, String message, DeploymentSnapshot.Origin origin, List<String> volumes) {}
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final SnapshotDesk desk;
+    private final Request request;
+    private final Picture asked;
+    private final List<String> vms;
+    private final Map<String, VmView> views = new TreeMap<>();
+    private final Map<String, BaseSaver.Saved> saved = new TreeMap<>();
+    private final Map<String, VolumeSnapshot> volumes = new TreeMap<>();
+
+    public DeploymentSnapshotter(Catalog catalog, HostDesk hosts, Picture asked, Request request) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.asked = asked;
+        this.request = request;
+        desk = new SnapshotDesk(catalog, hosts);
+        vms = members(asked, request.deployment());
+    }
+
+    /** Returns the VMs that a snapshot includes: those of the current revision. Throws if the deployment cannot be saved now. */
+    public static List<String> members(Picture picture, String deployment) {
+        picture.require(Kind.DEPLOYMENTS, "deployment", deployment);
+        picture.requireLevel(HostEntry.CLONES_LEVEL);
+        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
+        if (last == null || last.getValue().packed() == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "deployment " + deployment + " has no stored file: run 'stardust deploy FILE' once more, with a file of at most 40 KiB when compressed");
+        }
+        List<String> vms = picture.index().vmsOf(deployment).stream()
+                .filter(last.getValue().vmNames())
+                .sorted()
+                .toList();
+        if (vms.isEmpty() || vms.size() > DeploymentSnapshot.MAX_VMS) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "deployment " + deployment + " has " + vms.size() + " VMs, but a snapshot holds 1 to " + DeploymentSnapshot.MAX_VMS
+                            + ". Save single VMs with 'stardust snapshot create'");
+        }
+        for (String vm : vms) {
+            picture.requireAlive(vm);
+            if (picture.goingTo(vm).isPresent()) {
+                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is being migrated: try again when that has finished");
+            }
+        }
+        return vms;
+    }
+
+    /** Returns the new snapshot's name. The caller must hold back garbage collection. */
+    public String take() {
+        vms.forEach(vm -> views.put(vm, settledView(vm)));
+        saveUnusedVolumes();
+        collect(start(vm -> !isActive(vm), vm -> isDown(vm) ? Keeping.ownDisks() : new Keeping(false, true, 0)));
+        vms.stream()
+                .map(vm -> GcRequest.beforeSave(GcPolicy.SNAPSHOT, hosts, asked, vm, savesMemory(vm)).toCompletableFuture())
+                .toList()
+                .forEach(CompletableFuture::join);
+        Map<String, CompletableFuture<BaseSaver.Saved>> running = start(
+                this::isActive,
+                vm -> Keeping.behind(request.id(), savesMemory(vm) ? SnapshotAncestry.latestMemory(asked, vm) : null));
+        long barrierMs = new SnapshotCapture(asked, hosts, request.id(), running).run();
+        vms.stream().filter(vm -> !isActive(vm)).forEach(this::requireUntouched);
+        collect(running);
+        long captureMs = saved.values().stream().mapToLong(vm -> vm.pausedUs() / 1000).max().orElse(0);
+        return desk.register("recording a snapshot of " + request.deployment(), picture -> record(picture, barrierMs + captureMs))
+                .toCompletableFuture()
+                .join();
+    }
+
+    private VmView view(String vm) {
+        return hosts.look(asked.placed(vm).host(), vm)
+                .toCompletableFuture()
+                .join()
+                .orElseThrow(() -> SnapshotCapture.failure(vm, "its host does not report it: see 'stardust explain " + vm + "'"));
+    }
+
+    private VmView settledView(String vm) {
+        VmView view = view(vm);
+        if (!StartGate.isDown(view) && !view.in(VmState.RUNNING, VmState.SLEEPING, VmState.PAUSED)) {
+            throw SnapshotCapture.failure(vm, "it is " + view.state() + ". Try again shortly");
+        }
+        return view;
+    }
+
+    private void requireUntouched(String vm) {
+        if (view(vm).sinceMs() != views.get(vm).sinceMs()) {
+            throw SnapshotCapture.failure(vm, "it was started during the snapshot. Try again");
+        }
+    }
+
+    /** A packet can wake a sleeping VM at any time, so the snapshot wakes it. */
+    private boolean isActive(String vm) {
+        return views.get(vm).in(VmState.RUNNING, VmState.SLEEPING);
+    }
+
+    private boolean isDown(String vm) {
+        return StartGate.isDown(views.get(vm));
+    }
+
+    private ResolvedSpec spec(String vm) {
+        return asked.vms().get(vm).spec();
+    }
+
+    private boolean savesMemory(String vm) {
+        return request.memory() && isActive(vm) && SaveRestrictions.canSaveMemory(spec(vm));
+    }
+
+    private void saveUnusedVolumes() {
+        Set<String> names = new TreeSet<>(request.volumes());
+        vms.forEach(vm -> spec(vm).extras().volumes().forEach(mount -> names.add(mount.name())));
+        vms.stream()
+                .filter(vm -> !isDown(vm))
+                .flatMap(vm -> spec(vm).extras().volumes().stream())
+                .filter(mount -> !mount.readOnly())
+                .forEach(mount -> names.remove(mount.name()));
+        names.retainAll(asked.volumes().keySet());
+        for (String name : names) {
+            VolumeEntry volume = asked.volumes().get(name);
+            VolumeOrder.Done done = BUSY.<VolumeOrder.Done>repeatUntil(
+                            result -> result.reply().code() != ErrorCode.CONFLICT || result.inTheWay() != null,
+                            () -> desk.ask(
+                                    asked,
+                                    volume.host(),
+                                    Subject.ofVolume(name),
+                                    "saving volume " + name,
+                                    replyTo -> new VolumeOrder(VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.origin(), replyTo)))
+                    .toCompletableFuture()
+                    .join();
+            done.reply().orThrow();
+            addVolume(name, done.content());
+        }
+    }
+
+    private void addVolume(String name, String content) {
+        VolumeEntry volume = asked.volumes().get(name);
+        volumes.put(name, VolumeSnapshot.now(content, volume.sizeMib()).withMountable(volume.mountable() != null));
+    }
+
+    private Map<String, CompletableFuture<BaseSaver.Saved>> start(Predicate<String> selected, Function<String, Keeping> options) {
+        Map<String, CompletableFuture<BaseSaver.Saved>> saves = new TreeMap<>();
+        vms.stream()
+                .filter(selected)
+                .forEach(vm -> saves.put(
+                        vm,
+                        CompletableFuture.completedFuture(options.apply(vm)).thenCompose(how -> desk.keep(asked, vm, how))));
+        return saves;
+    }
+
+    private void collect(Map<String, CompletableFuture<BaseSaver.Saved>> saves) {
+        saves.forEach((vm, result) -> {
+            saved.put(vm, SnapshotCapture.result(vm, result));
+            saved.get(vm).spec().extras().volumes().stream()
+                    .filter(mount -> !mount.readOnly())
+                    .forEach(mount -> addVolume(mount.name(), mount.content()));
+        });
+    }
+
+    private Change<String> record(Picture picture, long pausedMs) {
+        String deployment = request.deployment();
+        NavigableMap<Integer, DeploymentSnapshot> earlier = DeploymentSnapshot.all(picture, deployment);
+        String name = DeploymentSnapshot.name(deployment, earlier.isEmpty() ? 1 : earlier.lastKey() + 1);
+        String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
+        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, name)));
+        List<Op> then = new ArrayList<>();
+        List<DeploymentSnapshot.Member> members = new ArrayList<>();
+        for (String vm : vms) {
+            VmEntry entry = picture.vms().get(vm);
+            if (entry == null || !entry.spec().isSameVm(spec(vm))) {
+                throw SnapshotCapture.failure(vm, "it was removed during the snapshot");
+            }
+            // Long names are cut, so two VMs can have the same next name.
+            String own = SnapshotDesk.next(picture.with(then), vm);
+            then.add(Kind.SNAPSHOTS.put(own, snapshotOf(picture, vm, name, made)));
+            if (!SnapshotAncestry.wasReplaced(asked, picture, vm)) {
+                then.add(Kind.VMS.put(vm, entry.at(own)));
+            }
+            when.addAll(List.of(picture.unchanged(Kind.SNAPSHOTS, own), picture.unchanged(Kind.BASES, own), picture.unchanged(Kind.VMS, vm)));
+            members.add(new DeploymentSnapshot.Member(
+                    vm, own, !isDown(vm), NetworkMember.find(asked, vm).map(NetworkMember::guestAddressText).orElse(null), entry.host()));
+        }
+        Map.Entry<Integer, Revision> file = Revision.all(asked, deployment).lastEntry();
+        then.add(Kind.SNAPSHOT_FILES.put(name, file.getValue()));
+        then.add(Kind.DEPLOYMENT_SNAPSHOTS.put(
+                name,
+                new DeploymentSnapshot(request.id(), made, request.message(), request.origin(), file.getKey(), members, volumes, notes(), pausedMs)));
+        return new Change<>(when, then, name);
+    }
+
+    private SnapshotEntry snapshotOf(Picture picture, String vm, String whole, String made) {
+        VmEntry entry = asked.vms().get(vm);
+        BaseSaver.Saved state = saved.get(vm);
+        ResolvedSpec spec = isDown(vm)
+                ? SnapshotDesk.sized(asked, state.spec().withVolumes(entry.spec().extras().volumes().stream()
+                        .map(mount -> mount.readOnly() ? mount : mount.asWanted().now(volumes.get(mount.name()).content()))
+                        .toList()))
+                : state.spec();
+        StoredState.requireReadable(spec.state(), picture);
+        return SnapshotEntry.builder()
+                .spec(SpecChange.namingImages(spec, entry))
+                .made(made)
+                .message("part of " + whole)
+                .parent(entry.at() != null && picture.all(Kind.SNAPSHOTS).containsKey(entry.at()) ? entry.at() : null)
+                .ownBytes(state.storedBytes())
+                .pausedUs(state.pausedUs())
+                .copiedBytes(state.copiedBytes())
+                .policy(VmPolicy.of(entry))
+                .revision(DeploymentStatus.of(asked, request.deployment()).revisionOf(asked, entry))
+                .build();
+    }
+
+    private List<String> notes() {
+        List<String> notes = new ArrayList<>();
+        for (String vm : vms) {
+            spec(vm).extras().folders().stream()
+                    .findFirst()
+                    .ifPresent(mount -> notes.add("the host directories of " + vm + ", such as " + mount.folder() + ", are not included"));
+            if (request.memory() && !isDown(vm) && !savesMemory(vm)) {
+                notes.add("the memory of " + vm + " is not included, so it boots from its disks");
+            }
+        }
+        long others = asked.index().vmsOf(request.deployment()).size() - vms.size();
+        if (others > 0) {
+            notes.add("VMs that are no longer in the file are not included: " + others);
+        }
+        return notes;
+    }
+}

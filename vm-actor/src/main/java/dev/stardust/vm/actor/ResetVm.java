@@ -1,0 +1,12 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import org.apache.pekko.actor.typed.ActorRef;
+import dev.stardust.cluster.protocol.ClusterMessage;
+
+/**
+ * Gives a stopped VM another spec, and discards what it wrote to its own disks. It stays stopped, and its next start resumes the
+ * spec's saved memory. Internal: not part of the supported API.
+ */
+public record ResetVm(String vm, ResolvedSpec spec, StopCause cause, ActorRef<VmReply> replyTo)
+        implements HostActor.Command, ClusterMessage {}

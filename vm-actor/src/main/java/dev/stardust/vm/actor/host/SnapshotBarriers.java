@@ -1,0 +1,37 @@
+package dev.stardust.vm.actor.host;
+
+import dev.stardust.vm.actor.VmReply;
+import java.util.List;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.concurrent.ConcurrentHashMap;
+import dev.stardust.vm.actor.lifecycle.SnapshotBarrier;
+import java.util.Map;
+import dev.stardust.vm.actor.BarrierRequest;
+import dev.stardust.vm.actor.HostActor;
+
+/** The barriers at which this host's VMs wait. Thread-safe. */
+final class SnapshotBarriers {
+    private final Map<List<String>, SnapshotBarrier> open = new ConcurrentHashMap<>();
+
+    /** Returns null for a snapshot of a single VM. */
+    SnapshotBarrier open(HostActor.SaveBase request) {
+        if (request.how().barrier() == null) {
+            return null;
+        }
+        List<String> key = List.of(request.how().barrier(), request.vm());
+        SnapshotBarrier barrier = new SnapshotBarrier(request.vm());
+        open.put(key, barrier);
+        barrier.ended().whenComplete((done, failure) -> open.remove(key, barrier));
+        return barrier;
+    }
+
+    /** The first request may overtake the one that starts the snapshot. */
+    void handle(BarrierRequest request) {
+        SnapshotBarrier barrier = open.get(List.of(request.barrier(), request.vm()));
+        if (barrier == null) {
+            request.replyTo().tell(VmReply.failed(request.vm(), ErrorCode.NOT_FOUND, "its snapshot has failed"));
+        } else {
+            barrier.handle(request.step()).thenAccept(request.replyTo()::tell);
+        }
+    }
+}
