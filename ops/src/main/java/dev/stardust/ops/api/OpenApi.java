@@ -1,5 +1,7 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.DeploymentSnapshots;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -62,7 +64,7 @@ final class OpenApi {
             Clusters.class,
             Dashboard.class,
             Encryption.class,
-            Deployments.class,
+            Deployments.class, DeploymentSnapshots.class,
             Distribution.class,
             GuestGc.class,
             Tiers.class,

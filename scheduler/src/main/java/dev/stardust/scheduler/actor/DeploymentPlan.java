@@ -515,13 +515,15 @@ public final class DeploymentPlan {
         return new Change<>(when, then, this);
     }
 
-    /** Returns the part of {@link #change} that claims addresses, networks and volumes. */
-    Change<Void> claims() {
-        List<Change<Void>> all = Stream.concat(Stream.of(networkClaims), volumeChanges()).toList();
-        return new Change<>(
-                all.stream().flatMap(change -> change.when().stream()).toList(),
-                all.stream().flatMap(change -> change.then().stream()).toList(),
-                null);
+    /** Returns the part of {@link #change} that claims addresses, networks and volumes, for a state that differs from the planned one in its volumes. */
+    Change<Void> claims(Picture actual) {
+        List<Compare> when = new ArrayList<>(networkClaims.when());
+        List<Op> then = new ArrayList<>(networkClaims.then());
+        volumes.used(i -> steps.get(i).place().host()).forEach((name, volume) -> {
+            when.add(actual.unchanged(Kind.VOLUMES, name));
+            then.add(Kind.VOLUMES.put(name, volume));
+        });
+        return new Change<>(when, then, null);
     }
 
     /** Returns the transactions that store a {@link LargeRollout}. Only the last one has an effect on VMs. */

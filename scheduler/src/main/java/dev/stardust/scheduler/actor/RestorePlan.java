@@ -146,7 +146,7 @@ public final class RestorePlan {
 
     Change<Void> change(String id) {
         String deployment = wanted.deployment();
-        Change<Void> claims = plan.claims();
+        Change<Void> claims = plan.claims(picture);
         List<Compare> when = new ArrayList<>(claims.when());
         Stream.of(Kind.DEPLOYMENTS, Kind.RESTORES, Kind.ROLLOUTS).forEach(kind -> when.add(picture.unchanged(kind, deployment)));
         when.add(picture.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, wanted.snapshot()));
@@ -168,7 +168,10 @@ public final class RestorePlan {
         }
         Picture claimed = picture.with(then);
         then.add(addressSwap(claimed));
-        wanted.volumes().forEach((name, content) -> then.add(Kind.VOLUMES.put(name, volumeEntry(claimed, name, content))));
+        wanted.volumes().forEach((name, content) -> {
+            when.add(picture.unchanged(Kind.VOLUMES, name));
+            then.add(Kind.VOLUMES.put(name, volumeEntry(claimed, name, content)));
+        });
         then.add(new DeploymentEntry(vms.size(), wanted.maxUnavailable()).put(deployment));
         then.addAll(Rollout.addRevision(picture, deployment, revision, wanted.file()));
         then.add(Kind.ROLLOUTS.delete(deployment));

@@ -1,0 +1,153 @@
+package dev.stardust.chaos.jvm;
+
+import dev.stardust.vm.catalog.RestoreEntry;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.api.AfterEach;
+import java.util.List;
+import java.util.Set;
+import dev.stardust.vm.catalog.Picture;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.vm.catalog.Kind;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A file of the fake guest reaches its disk only at a sync, so an unsynced one shows that memory was resumed. */
+class JvmDeploymentSnapshotTest extends OnThreeHosts {
+    private static String shop(String version, String more) {
+        return "name: shop\nvms:\n"
+                + "- {name: db, " + VM + on("node-2") + ", restart: always, volumes: [{name: rows, path: /data, size: 16MiB, durability: replicated}]}\n"
+                + "- {name: web, " + VM + on("node-3") + ", restart: always, env: {VERSION: " + version + "}, dependsOn: [db]}\n"
+                + more;
+    }
+
+    private void assertVersion(String version, String vm) {
+        assertEquals("running", user.of(vm, "state"));
+        assertTrue(user.get("/vms/" + vm).path("env").toString().contains(version), vm);
+    }
+
+    private Picture state() {
+        return Picture.of(cluster.registry("node-1").now());
+    }
+
+    private void deployWithData(String more) throws Exception {
+        user.with("deploy", shop("old", more)).ok();
+        shell("db", "echo first >/data/row; sync; echo cached >/data/cache");
+    }
+
+    @AfterEach
+    void removeSnapshots() throws Exception {
+        for (String name : user.out("deployment snapshots -q").lines().toList()) {
+            user.out("deployment rm --force " + name);
+        }
+    }
+
+    @Test
+    void aRestoreUndoesAnUpdateWithItsDataAndCanBeUndone() throws Exception {
+        deployWithData("- {name: tool, " + VM + "volumes: [{name: reports, path: /out, size: 16MiB}]}\n");
+        shell("tool", "echo report >/out/last");
+        user.out("stop tool");
+        Cli.Answer update = user.with("deploy --snapshot --prune", shop("new", "- {name: extra, " + VM + "}\n")).ok();
+        assertTrue(update.err().contains("stardust deployment restore shop shop@1"), update.err());
+        shell("db", "echo second >/data/row; sync");
+        user.out("rm tool");
+        user.out("volume rm reports");
+
+        assertTrue(user.type("deployment restore shop shop@1").ok().err().contains("saved as shop@2"));
+        assertEquals("first\ncached\n", shell("db", "cat /data/row; cat /data/cache"));
+        assertVersion("old", "web");
+        assertEquals(List.of("stopped", "stopped"), List.of(user.of("extra", "state"), user.of("tool", "state")));
+        assertEquals(3, user.get("/deployments/shop").path("summary").path("upToDate").asInt());
+        user.out("start tool");
+        assertEquals("report\n", shell("tool", "cat /out/last"));
+        user.awaitFailoverReady("db");
+
+        user.out("deployment restore shop shop@2 --forget");
+        assertEquals("second\n", shell("db", "cat /data/row"));
+        assertVersion("new", "web");
+        assertEquals("shop@1\nshop@2\n", user.out("deployment snapshots shop -q"));
+        user.type("snapshot rm db-1").refused(4, "stardust deployment rm shop@1");
+    }
+
+    @Test
+    void withoutMemoryTheDisksAreAsAfterAPowerCut() throws Exception {
+        deployWithData("");
+        assertEquals("shop@1\n", user.out("deployment snapshot shop --no-memory"));
+        assertEquals("cached\n", shell("db", "cat /data/cache"));
+        user.out("deployment rm --force shop");
+        user.out("deployment restore shop shop@1 --forget");
+        assertEquals("first\n", shell("db", "cat /data/row"));
+        assertNotEquals(0, user.type("exec db cat /data/cache").code());
+    }
+
+    @Test
+    void aCloneKeepsItsOwnDataThroughADeployAndExpires() throws Exception {
+        deployWithData("");
+        user.out("deployment clone shop pr");
+        assertEquals("first\ncached\n", shell("pr-db", "cat /data/row; cat /data/cache"));
+        shell("pr-db", "echo preview >/data/row; sync");
+        assertFalse(user.with("deploy --name pr --dry-run", shop("old", "")).ok().out().contains("restart"));
+        user.with("deploy --name pr", shop("new", "")).ok();
+        assertVersion("new", "pr-web");
+        assertEquals("first\n", shell("db", "cat /data/row"));
+        user.out("migrate pr-db --to node-1");
+
+        user.out("deployment clone pr brief --ttl 1d");
+        assertEquals("preview\n", shell("brief-db", "cat /data/row"));
+        user.out("deployment rm --force brief");
+        user.out("deployment clone pr@1 brief --ttl 8s");
+        await("the clone has expired", () -> !state().all(Kind.CLONES).containsKey("brief"));
+        assertEquals(Set.of("rows", "pr-rows"), state().volumes().keySet());
+        assertEquals(Set.of("db", "web", "pr-db", "pr-web"), state().vms().keySet());
+    }
+
+    @Test
+    void aRefusalChangesNothing() throws Exception {
+        deployWithData("");
+        user.out("deployment snapshot shop");
+        user.out("deployment quota small --vms 1");
+        user.type("deployment clone shop@1 small").refused(6, "quota");
+        user.type("deployment clone shop@1 shop").refused(4, "is taken");
+        user.type("deployment clone shop@7 other").refused(3, "shop@7");
+        user.out("stop db");
+        user.out(RUN + "reader -v rows:/data app");
+        user.type("deployment restore shop shop@1").refused(4, "volume rows", "VM reader");
+        assertEquals("shop@1\n", user.out("deployment snapshots -q"));
+        assertEquals(Set.of("db", "web", "reader"), state().vms().keySet());
+        assertEquals("running", user.of("web", "state"));
+    }
+
+    @Test
+    void scheduledSnapshotsKeepOnlyTheNewest() throws Exception {
+        deployWithData("");
+        user.out("deployment snapshot shop");
+        user.out("deployment schedule shop --every 10s --keep 1");
+        await("the first scheduled snapshot is replaced", () -> state().all(Kind.DEPLOYMENT_SNAPSHOTS).keySet().equals(Set.of("shop@1", "shop@3")));
+        user.out("deployment schedule shop --every never");
+    }
+
+    /** The leader is also the host of the database, which the next leader must start elsewhere. */
+    @ParameterizedTest
+    @EnumSource(RestoreEntry.Phase.class)
+    void theNextLeaderFinishesARestore(RestoreEntry.Phase phase) throws Exception {
+        deployWithData("");
+        user.out("deployment snapshot shop");
+        shell("db", "echo second >/data/row; sync");
+        cluster.electLeader("node-2");
+        Future<Cli.Answer> restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
+        while (!restore.isDone() && state().find(Kind.RESTORES, "shop").filter(stored -> stored.phase() == phase).isEmpty()) {
+            Thread.sleep(1);
+        }
+        cluster.loseHost("node-2");
+        restore.get().ok();
+        await("the database has left its host", () -> !user.of("db", "host").equals("node-2"));
+        assertEquals("first\n", shell("db", "cat /data/row"));
+        assertVersion("old", "web");
+    }
+}
