@@ -57,6 +57,7 @@ final class SoakParts {
             linux("compose", "Compose"),
             linux("compose-shop", "ComposeShop"),
             linux("wordpress", "WordPress"),
+            linux("clones", "DeploymentCloneSoak"),
             linux("https", "CaddyRecipe"),
             linux("dashboard-shop", "DashboardShop"),
             linux("dashboard-views", "DashboardViews"),

@@ -1,12 +1,5 @@
 package dev.stardust.chaos.jvm;
 
-import dev.stardust.vm.catalog.RestoreEntry;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.AfterEach;
-import java.util.List;
-import java.util.Set;
-import dev.stardust.vm.catalog.Picture;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -14,16 +7,24 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RestoreEntry;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A file of the fake guest reaches its disk only at a sync, so an unsynced one shows that memory was resumed. */
 class JvmDeploymentSnapshotTest extends OnThreeHosts {
     private static String shop(String version, String more) {
         return "name: shop\nvms:\n"
-                + "- {name: db, " + VM + on("node-2") + ", restart: always, volumes: [{name: rows, path: /data, size: 16MiB, durability: replicated}]}\n"
-                + "- {name: web, " + VM + on("node-3") + ", restart: always, env: {VERSION: " + version + "}, dependsOn: [db]}\n"
+                + "- {name: db, " + VM + on("node-2")
+                + ", restart: always, volumes: [{name: rows, path: /data, size: 16MiB, durability: replicated}]}\n"
+                + "- {name: web, " + VM + on("node-3") + ", restart: always, env: {VERSION: " + version
+                + "}, dependsOn: [db]}\n"
                 + more;
     }
 
@@ -53,7 +54,8 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         deployWithData("- {name: tool, " + VM + "volumes: [{name: reports, path: /out, size: 16MiB}]}\n");
         shell("tool", "echo report >/out/last");
         user.out("stop tool");
-        Cli.Answer update = user.with("deploy --snapshot --prune", shop("new", "- {name: extra, " + VM + "}\n")).ok();
+        Cli.Answer update = user.with("deploy --snapshot --prune", shop("new", "- {name: extra, " + VM + "}\n"))
+                .ok();
         assertTrue(update.err().contains("stardust deployment restore shop shop@1"), update.err());
         shell("db", "echo second >/data/row; sync");
         user.out("rm tool");
@@ -63,7 +65,9 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         assertEquals("first\ncached\n", shell("db", "cat /data/row; cat /data/cache"));
         assertVersion("old", "web");
         assertEquals(List.of("stopped", "stopped"), List.of(user.of("extra", "state"), user.of("tool", "state")));
-        assertEquals(3, user.get("/deployments/shop").path("summary").path("upToDate").asInt());
+        assertEquals(
+                3,
+                user.get("/deployments/shop").path("summary").path("upToDate").asInt());
         user.out("start tool");
         assertEquals("report\n", shell("tool", "cat /out/last"));
         user.awaitFailoverReady("db");
@@ -92,7 +96,10 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.out("deployment clone shop pr");
         assertEquals("first\ncached\n", shell("pr-db", "cat /data/row; cat /data/cache"));
         shell("pr-db", "echo preview >/data/row; sync");
-        assertFalse(user.with("deploy --name pr --dry-run", shop("old", "")).ok().out().contains("restart"));
+        assertFalse(user.with("deploy --name pr --dry-run", shop("old", ""))
+                .ok()
+                .out()
+                .contains("restart"));
         user.with("deploy --name pr", shop("new", "")).ok();
         assertVersion("new", "pr-web");
         assertEquals("first\n", shell("db", "cat /data/row"));
@@ -128,7 +135,9 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         deployWithData("");
         user.out("deployment snapshot shop");
         user.out("deployment schedule shop --every 10s --keep 1");
-        await("the first scheduled snapshot is replaced", () -> state().all(Kind.DEPLOYMENT_SNAPSHOTS).keySet().equals(Set.of("shop@1", "shop@3")));
+        await(
+                "the first scheduled snapshot is replaced",
+                () -> state().all(Kind.DEPLOYMENT_SNAPSHOTS).keySet().equals(Set.of("shop@1", "shop@3")));
         user.out("deployment schedule shop --every never");
     }
 
@@ -141,7 +150,10 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         shell("db", "echo second >/data/row; sync");
         cluster.electLeader("node-2");
         Future<Cli.Answer> restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
-        while (!restore.isDone() && state().find(Kind.RESTORES, "shop").filter(stored -> stored.phase() == phase).isEmpty()) {
+        while (!restore.isDone()
+                && state().find(Kind.RESTORES, "shop")
+                        .filter(stored -> stored.phase() == phase)
+                        .isEmpty()) {
             Thread.sleep(1);
         }
         cluster.loseHost("node-2");

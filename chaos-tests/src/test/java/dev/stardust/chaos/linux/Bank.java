@@ -1,18 +1,19 @@
 package dev.stardust.chaos.linux;
 
-import java.util.List;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
+import java.util.List;
 import java.util.stream.IntStream;
-
-import static org.junit.jupiter.api.Assertions.assertEquals;
 
 /** Three VMs that pass money around a ring of long-lived TCP connections, and record it on their volumes. */
 record Bank(Operator user, String deployment) {
     private static final List<String> BRANCHES = List.of("a", "b", "c");
 
     /** The amounts depend on the clock, so a VM that sends again after a restore sends other amounts. */
-    private static final String BRANCH = """
+    private static final String BRANCH =
+            """
             - name: %s
               image: busybox
               restart: always
@@ -33,10 +34,12 @@ record Bank(Operator user, String deployment) {
                 done'; do sleep 1; done
             """;
 
-    static final String FILE = "name: bank\nprefix: true\nnetwork: ring\nvms:\n" + BRANCH.formatted("a", "b", "\"8080:80\"")
-            + BRANCH.formatted("b", "c", "") + BRANCH.formatted("c", "a", "");
+    static final String FILE =
+            "name: bank\nprefix: true\nnetwork: ring\nvms:\n" + BRANCH.formatted("a", "b", "\"8080:80\"")
+                    + BRANCH.formatted("b", "c", "") + BRANCH.formatted("c", "a", "");
 
-    private static final String BOOKS = "for f in in out; do awk '{s += $1} END {print s + 0}' /data/$f; done; cat /data/connections | wc -l";
+    private static final String BOOKS =
+            "for f in in out; do awk '{s += $1} END {print s + 0}' /data/$f; done; cat /data/connections | wc -l";
 
     /** @param connections how many the branch has accepted */
     private record Books(long received, long sent, long connections) {}
@@ -59,7 +62,9 @@ record Bank(Operator user, String deployment) {
 
     private List<Books> books() {
         return onAll(BOOKS).stream()
-                .map(text -> text.lines().mapToLong(line -> Long.parseLong(line.strip())).toArray())
+                .map(text -> text.lines()
+                        .mapToLong(line -> Long.parseLong(line.strip()))
+                        .toArray())
                 .map(numbers -> new Books(numbers[0], numbers[1], numbers[2]))
                 .toList();
     }
@@ -69,14 +74,19 @@ record Bank(Operator user, String deployment) {
         List<Books> before = books();
         LocalCluster.await("money arrives at each branch of " + deployment, limitMs, () -> {
             List<Books> now = books();
-            return IntStream.range(0, now.size()).allMatch(i -> now.get(i).received() > before.get(i).received());
+            return IntStream.range(0, now.size())
+                    .allMatch(i -> now.get(i).received() > before.get(i).received());
         });
         onAll("touch /tmp/hold");
-        LocalCluster.await("the total of " + deployment + " is right", limitMs, () -> books().stream()
-                        .mapToLong(books -> books.received() - books.sent())
-                        .sum()
-                == 0);
-        assertEquals(List.of(1L, 1L, 1L), books().stream().map(Books::connections).toList());
+        LocalCluster.await(
+                "the total of " + deployment + " is right",
+                limitMs,
+                () -> books().stream()
+                                .mapToLong(books -> books.received() - books.sent())
+                                .sum()
+                        == 0);
+        assertEquals(
+                List.of(1L, 1L, 1L), books().stream().map(Books::connections).toList());
         onAll("rm /tmp/hold");
     }
 

@@ -1,22 +1,24 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.Tag;
-import dev.stardust.chaos.Operator;
-import org.junit.jupiter.api.Timeout;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.LocalCluster;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 @Tag("linux-portable")
 @Timeout(900)
 class DeploymentCloneTest {
-    private static final String PAGE = "timeout 20 busybox wget -qO- " + NetworkHosts.PUBLIC + "1 2>/dev/null || echo refused";
+    private static final String PAGE =
+            "timeout 20 busybox wget -qO- " + NetworkHosts.PUBLIC + "1 2>/dev/null || echo refused";
 
     @Test
     void cloneAndRestoreKeepTheConnectionsBetweenVms() throws Exception {
@@ -28,17 +30,21 @@ class DeploymentCloneTest {
             bank.audit();
             user.shell("bank-a", "echo original >/data/owner");
 
-            String printed = user.out("deployment clone bank pr");
+            String printed = user.type("deployment clone bank pr").ok().err();
             Bank copy = new Bank(user, "pr");
             copy.audit();
             user.shell("pr-a", "echo clone >/data/owner");
             Matcher port = Pattern.compile("127\\.0\\.0\\.1:(2[0-9]{4})").matcher(printed);
             assertTrue(port.find(), printed);
-            assertEquals("clone\n", hosts.on("node-2", "timeout 30 busybox nc 127.0.0.1 " + port.group(1) + " </dev/null"));
+            assertEquals(
+                    "clone\n", hosts.on("node-2", "timeout 30 busybox nc 127.0.0.1 " + port.group(1) + " </dev/null"));
             assertEquals("original\n", hosts.on("node-2", "timeout 30 busybox nc 127.0.0.1 8080 </dev/null"));
             String names = "for to in a bank-a " + user.of("bank-a", "address") + "; do nc $to 80 </dev/null; done";
             assertEquals("clone\nclone\nclone\n", user.shell("pr-b", names));
-            assertEquals("refused\n", user.shell("pr-b", "nc " + user.of("pr-a", "address") + " 80 </dev/null 2>/dev/null || echo refused"));
+            assertEquals(
+                    "refused\n",
+                    user.shell(
+                            "pr-b", "nc " + user.of("pr-a", "address") + " 80 </dev/null 2>/dev/null || echo refused"));
             assertEquals("refused\n", user.shell("pr-b", PAGE));
             assertEquals(NetworkHosts.PAGE + "\n", user.shell("bank-b", PAGE));
             assertFalse(user.with("deploy --name pr", Bank.FILE).ok().err().contains("restart"));
@@ -49,8 +55,15 @@ class DeploymentCloneTest {
             // The clone's guests then use addresses that no VM has.
             user.out("deployment rm --force bank");
             user.out("migrate pr-a --to " + (user.of("pr-a", "host").equals("node-1") ? "node-2" : "node-1"));
-            assertEquals("clone\n", user.shell("pr-c", "ip neigh flush dev eth0; nc a 80 </dev/null"));
+            assertEquals("clone\n", user.shell("pr-c", "ip neigh flush dev eth0 >/dev/null; nc a 80 </dev/null"));
             copy.audit();
+
+            user.out("deployment clone bank@1 idle --idle-timeout 10s --port 8080=8081");
+            List<String> idle = List.of("idle-a", "idle-b", "idle-c");
+            LocalCluster.await("the clone sleeps", Operator.LIMIT_MS, () -> idle.stream()
+                    .allMatch(vm -> user.of(vm, "state").equals("sleeping")));
+            assertEquals("original\n", hosts.on("node-3", "timeout 50 busybox nc 127.0.0.1 8081 </dev/null"));
+            idle.forEach(vm -> user.await("/vms/" + vm, "state", "running"));
         }
     }
 }

@@ -1,7 +1,5 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.ops.resource.DeploymentSnapshots;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -9,6 +7,7 @@ import dev.stardust.cluster.security.Role;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Images;
@@ -30,7 +29,18 @@ import java.util.stream.Stream;
 /** Removes from a response what a viewer or a limited token may not see. Has no side effects. */
 final class Visibility {
     /** The lists whose items are shown to a limited token only if one of these fields has its prefix. */
-    private static final Map<Operation<?, ?>, List<String>> LISTS = Map.ofEntries(Map.entry(Vms.LIST, List.of("name")), Map.entry(Stats.MEMORY, List.of("name")), Map.entry(Deployments.LIST, List.of("name")), Map.entry(DeploymentSnapshots.LIST, List.of("deployment")), Map.entry(Snapshots.LIST, List.of("name", "vm")), Map.entry(Images.BASES, List.of("name")), Map.entry(Volumes.LIST, List.of("name")), Map.entry(Usage.FILE_SYSTEMS, List.of("name")), Map.entry(Volumes.SNAPSHOTS, List.of("name")), Map.entry(Networks.LIST, List.of("name")), Map.entry(Secrets.LIST, List.of("name")));
+    private static final Map<Operation<?, ?>, List<String>> LISTS = Map.ofEntries(
+            Map.entry(Vms.LIST, List.of("name")),
+            Map.entry(Stats.MEMORY, List.of("name")),
+            Map.entry(Deployments.LIST, List.of("name")),
+            Map.entry(DeploymentSnapshots.LIST, List.of("deployment")),
+            Map.entry(Snapshots.LIST, List.of("name", "vm")),
+            Map.entry(Images.BASES, List.of("name")),
+            Map.entry(Volumes.LIST, List.of("name")),
+            Map.entry(Usage.FILE_SYSTEMS, List.of("name")),
+            Map.entry(Volumes.SNAPSHOTS, List.of("name")),
+            Map.entry(Networks.LIST, List.of("name")),
+            Map.entry(Secrets.LIST, List.of("name")));
 
     /** The fields, at any depth, that hold variables or the text of a deployment. */
     private static final Map<Operation<?, ?>, List<String>> HIDDEN_FROM_VIEWERS = Map.of(

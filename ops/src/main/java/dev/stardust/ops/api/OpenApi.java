@@ -1,7 +1,5 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.DeploymentSnapshots;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -12,6 +10,7 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Encryption;
@@ -64,7 +63,8 @@ final class OpenApi {
             Clusters.class,
             Dashboard.class,
             Encryption.class,
-            Deployments.class, DeploymentSnapshots.class,
+            Deployments.class,
+            DeploymentSnapshots.class,
             Distribution.class,
             GuestGc.class,
             Tiers.class,

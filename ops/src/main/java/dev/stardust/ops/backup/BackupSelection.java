@@ -54,7 +54,11 @@ final class BackupSelection {
         if (!all.entries().containsKey(Kind.DEPLOYMENTS.key(name))) {
             throw missing("deployment", name, namesOf(Kind.DEPLOYMENTS, all));
         }
-        Set<String> keys = new HashSet<>(Set.of(Kind.DEPLOYMENTS.key(name), Kind.SCHEDULES.key(name), Kind.SNAPSHOT_SCHEDULES.key(name), Kind.CLONES.key(name)));
+        Set<String> keys = new HashSet<>(Set.of(
+                Kind.DEPLOYMENTS.key(name),
+                Kind.SCHEDULES.key(name),
+                Kind.SNAPSHOT_SCHEDULES.key(name),
+                Kind.CLONES.key(name)));
         all.keys(Kind.REVISIONS).stream()
                 .filter(key -> key.startsWith(Kind.REVISIONS.key(name + "@")))
                 .forEach(keys::add);

@@ -1,7 +1,5 @@
 package dev.stardust.ops.client;
 
-import java.util.HashMap;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.client.StardustException.Code;
 import java.io.IOException;
@@ -9,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -227,7 +226,9 @@ public final class StardustClient {
 
     /** Saves all VMs and volumes of a deployment at one point in time, and returns the snapshot's name, like {@code shop@1}. */
     public String snapshotDeployment(String deployment) {
-        return job(path("deployments", deployment) + "/snapshots", Map.of()).path("name").asText();
+        return job(path("deployments", deployment) + "/snapshots", Map.of())
+                .path("name")
+                .asText();
     }
 
     /** Returns the names of a deployment's snapshots, oldest first. */

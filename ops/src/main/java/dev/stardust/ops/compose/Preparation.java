@@ -1,7 +1,5 @@
 package dev.stardust.ops.compose;
 
-import java.util.stream.Collectors;
-
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Images.Sought;
@@ -15,6 +13,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -50,7 +49,7 @@ public final class Preparation {
         /** Returns the name with the prefix of the user's token. */
         String withPrefix(String name);
 
- boolean isClone(String deployment);
+        boolean isClone(String deployment);
 
         void pull(Sought image, String name, boolean plainHttp);
 
@@ -104,7 +103,7 @@ public final class Preparation {
         boolean complete = true;
         // One service may use the image that another one builds.
         keepBuildsPrivate();
- for (ServiceImage image : compose.images().stream()
+        for (ServiceImage image : compose.images().stream()
                 .sorted(Comparator.comparing(each -> each.build() == null))
                 .toList()) {
             complete &= image.build() == null ? provideByPull(image) : provideByBuild(image);

@@ -1,20 +1,19 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.ops.resource.Deployments;
-import java.util.stream.Stream;
-
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Subrequests;
 import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Sends the requests of a {@link Preparation} from inside a node, with the rights of the job's caller. Blocks. */
 record CallerCluster(Subrequests requests, Job job) implements Preparation.Cluster {
@@ -30,7 +29,8 @@ record CallerCluster(Subrequests requests, Job job) implements Preparation.Clust
 
     @Override
     public boolean isClone(String deployment) {
-        return Stream.of(send(Deployments.LIST, null, Map.of())).anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
+        return Stream.of(send(Deployments.LIST, null, Map.of()))
+                .anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
     }
 
     @Override

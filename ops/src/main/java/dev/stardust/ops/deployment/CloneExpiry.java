@@ -1,17 +1,17 @@
 package dev.stardust.ops.deployment;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.Optional;
-import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Catalog;
-import java.time.Instant;
-import java.util.Map;
-import java.util.List;
-import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.background.Background;
-import java.util.function.Supplier;
+import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /** Removes the clones whose time is up, while this node is the leader. Internal: not part of the supported API. */
 public final class CloneExpiry implements AutoCloseable {
@@ -28,15 +28,21 @@ public final class CloneExpiry implements AutoCloseable {
     public record Services(Catalog catalog, EventLog events, Supplier<DeploymentChanges> changes) {}
 
     private static void removeExpired(Services services) {
-        if (services.catalog().leaderTerm().isEmpty() || expired(services.catalog().now()).isEmpty()) {
+        if (services.catalog().leaderTerm().isEmpty()
+                || expired(services.catalog().now()).isEmpty()) {
             return;
         }
         // This node's view may still show a clone whose name has been used again.
-        CompletableFuture.allOf(expired(services.catalog().current().toCompletableFuture().join()).stream()
+        CompletableFuture.allOf(expired(services.catalog()
+                                .current()
+                                .toCompletableFuture()
+                                .join())
+                        .stream()
                         .map(name -> services.changes()
                                 .get()
                                 .remove(name, true)
-                                .thenRun(() -> services.events().add("deployment", name, "the clone has expired, and was removed"))
+                                .thenRun(() -> services.events()
+                                        .add("deployment", name, "the clone has expired, and was removed"))
                                 .toCompletableFuture())
                         .toArray(CompletableFuture[]::new))
                 .join();
@@ -44,7 +50,8 @@ public final class CloneExpiry implements AutoCloseable {
 
     static List<String> expired(Picture picture) {
         return picture.all(Kind.CLONES).entrySet().stream()
-                .filter(each -> each.getValue().expires() != null && Instant.parse(each.getValue().expires()).isBefore(Instant.now()))
+                .filter(each -> each.getValue().expires() != null
+                        && Instant.parse(each.getValue().expires()).isBefore(Instant.now()))
                 .map(Map.Entry::getKey)
                 .toList();
     }

@@ -1,25 +1,25 @@
 package dev.stardust.ops.deployment;
 
-import java.io.IOException;
-import java.util.TreeSet;
-import dev.stardust.vm.catalog.Kind;
-import java.net.ServerSocket;
-import java.net.InetAddress;
-import java.util.TreeMap;
-import java.util.Map;
-import java.util.stream.IntStream;
-import dev.stardust.vm.spec.CloneSettings;
-import java.util.Set;
-import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Stream;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.input.SpecParser;
-import dev.stardust.vm.spec.DeployOverrides;
-import java.util.stream.Collectors;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Turns the options of a deploy into those of a clone. A clone keeps its ports, and gets free ones for the ports that are new in its file. */
 final class CloneOverrides {
@@ -35,17 +35,26 @@ final class CloneOverrides {
         if (picture.all(Kind.CLONES).isEmpty()) {
             return given;
         }
-        String name = SpecParser.parse(given.file(), text, given.counts(), given.overridesOrNone()).name();
+        String name = SpecParser.parse(given.file(), text, given.counts(), given.overridesOrNone())
+                .name();
         return picture.find(Kind.CLONES, name)
                 .map(entry -> Revision.all(picture, name).lastEntry().getValue().overridesOrNone())
-                .map(last -> given.overriding(completed(picture, given, text, name, last.cloned(), given.overridesOrNone().ports())))
+                .map(last -> given.overriding(completed(
+                        picture,
+                        given,
+                        text,
+                        name,
+                        last.cloned(),
+                        given.overridesOrNone().ports())))
                 .orElse(given);
     }
 
     /** @param chosen the user's host port for some ports of the file */
-    static DeployOverrides completed(Picture picture, Revision file, String text, String name, CloneSettings had, Map<Integer, Integer> chosen) {
+    static DeployOverrides completed(
+            Picture picture, Revision file, String text, String name, CloneSettings had, Map<Integer, Integer> chosen) {
         String network = file.overridesOrNone().network();
-        DeploymentSpec plain = SpecParser.parse(file.file(), text, file.counts(), new DeployOverrides(null, null, network));
+        DeploymentSpec plain =
+                SpecParser.parse(file.file(), text, file.counts(), new DeployOverrides(null, null, network));
         Set<Integer> inFile = plain.vms().stream()
                 .flatMap(vm -> vm.networks().stream())
                 .filter(nic -> nic.cluster() != null)
@@ -54,7 +63,9 @@ final class CloneOverrides {
                 .collect(Collectors.toCollection(TreeSet::new));
         for (int port : chosen.keySet()) {
             if (!inFile.contains(port)) {
-                throw new ClusterException(ErrorCode.USAGE, "cannot map port " + port + ": no VM of the file publishes it on a cluster network");
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "cannot map port " + port + ": no VM of the file publishes it on a cluster network");
             }
         }
         Map<Integer, Integer> ports = new TreeMap<>(had.ports());
@@ -66,7 +77,8 @@ final class CloneOverrides {
         }
         Set<Integer> exposed = new TreeSet<>(had.exposed());
         exposed.addAll(chosen.keySet());
-        return new DeployOverrides(name, null, network, new CloneSettings(had.originals(), had.egress(), ports, exposed));
+        return new DeployOverrides(
+                name, null, network, new CloneSettings(had.originals(), had.egress(), ports, exposed));
     }
 
     /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */
@@ -76,12 +88,14 @@ final class CloneOverrides {
                 .filter(port -> !taken.contains(port) && !isPublished(picture, port) && canListen(port))
                 .findFirst()
                 .orElseThrow(() -> new ClusterException(
-                        ErrorCode.REFUSED, "no port from " + FIRST_PORT + " on is free for the clone: choose its ports with --port"));
+                        ErrorCode.REFUSED,
+                        "no port from " + FIRST_PORT + " on is free for the clone: choose its ports with --port"));
     }
 
     private static boolean isPublished(Picture picture, int port) {
         return Stream.of(Integer.toString(port), port + "/udp")
-                .anyMatch(key -> !picture.index().publishersOf(key, true).isEmpty() || !picture.index().publishersOf(key, false).isEmpty());
+                .anyMatch(key -> !picture.index().publishersOf(key, true).isEmpty()
+                        || !picture.index().publishersOf(key, false).isEmpty());
     }
 
     private static boolean canListen(int port) {

@@ -1,20 +1,21 @@
 package dev.stardust.ops.deployment;
 
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.catalog.CloneEntry;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.ops.vm.NetworkService;
-import java.util.List;
 import dev.stardust.ops.volume.VolumeService;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Catalog;
-import java.util.function.Supplier;
-import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** Removes what belongs to a clone besides its VMs: its volumes, networks and snapshots. Internal: not part of the supported API. */
-public record CloneRemoval(Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VolumeService volumes, NetworkService networks) {
+public record CloneRemoval(
+        Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VolumeService volumes, NetworkService networks) {
     /** The clone's VMs must be gone. Anything that another VM has come to use is kept. */
     CompletionStage<?> removeParts(String deployment) {
         return catalog.get().current().thenCompose(picture -> {
@@ -24,21 +25,25 @@ public record CloneRemoval(Supplier<Catalog> catalog, Supplier<SnapshotDesk> sna
                 return done.thenAccept(nothing -> {});
             }
             for (String volume : entry.volumes()) {
-                if (picture.volumes().containsKey(volume) && picture.usersOf(volume).isEmpty()) {
+                if (picture.volumes().containsKey(volume)
+                        && picture.usersOf(volume).isEmpty()) {
                     done = done.thenCompose(before -> volumes.remove(volume));
                 }
             }
             List<NetworkMember> members = NetworkMember.all(picture);
             for (String network : entry.networks()) {
                 if (picture.find(Kind.NETWORKS, network).isPresent()
-                        && members.stream().noneMatch(vm -> vm.settings().networks().contains(network))) {
+                        && members.stream()
+                                .noneMatch(vm -> vm.settings().networks().contains(network))) {
                     done = done.thenCompose(before -> networks.remove(network));
                 }
             }
             for (int number : DeploymentSnapshot.all(picture, deployment).keySet()) {
                 // A snapshot with a protected VM stays.
-                done = done.thenCompose(before ->
-                        snapshots.get().removeWhole(DeploymentSnapshot.name(deployment, number), true).exceptionally(kept -> null));
+                done = done.thenCompose(before -> snapshots
+                        .get()
+                        .removeWhole(DeploymentSnapshot.name(deployment, number), true)
+                        .exceptionally(kept -> null));
             }
             return done.thenAccept(all -> {});
         });

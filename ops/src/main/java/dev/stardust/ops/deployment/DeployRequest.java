@@ -48,8 +48,11 @@ record DeployRequest(
                 given.file(), text, last == null ? null : last.file(), last == null ? null : last.text(), entries);
         Map<String, Integer> counts = new TreeMap<>(last == null ? Map.of() : last.counts());
         counts.keySet().removeAll(merged.taken());
-        DeployOverrides overrides =
-                last != null && given.overridesOrNone().ports().isEmpty() && given.overridesOrNone().cloned() == null ? last.overrides() : given.overrides();
+        DeployOverrides overrides = last != null
+                        && given.overridesOrNone().ports().isEmpty()
+                        && given.overridesOrNone().cloned() == null
+                ? last.overrides()
+                : given.overrides();
         Revision next = Revision.of(
                         given.file().replaceFirst("\\.json$", ".json.yaml"),
                         merged.text(),

@@ -1,7 +1,5 @@
 package dev.stardust.ops.deployment;
 
-import java.util.stream.Stream;
-
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
@@ -44,10 +42,15 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Scales, promotes, rolls back, stops, starts and removes an existing deployment, and sets its quota. */
 public record DeploymentChanges(
-        Supplier<Catalog> catalog, VmService vms, DeploymentService deployments, DeploymentViews views, CloneRemoval clones) {
+        Supplier<Catalog> catalog,
+        VmService vms,
+        DeploymentService deployments,
+        DeploymentViews views,
+        CloneRemoval clones) {
     /** Further requests wait here, because they would time out in the scheduler's queue. */
     private static final int MAX_OPEN_REQUESTS = 200;
 
@@ -249,7 +252,9 @@ public record DeploymentChanges(
                         "cancelling the restore of " + name,
                         picture -> new Change<>(
                                 List.of(),
-                                picture.find(Kind.RESTORES, name).stream().map(restore -> Kind.RESTORES.delete(name)).toList(),
+                                picture.find(Kind.RESTORES, name).stream()
+                                        .map(restore -> Kind.RESTORES.delete(name))
+                                        .toList(),
                                 null));
     }
 
@@ -267,7 +272,8 @@ public record DeploymentChanges(
                                         "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
                                                 + ". Stop its VMs first, or add --force");
                             });
-                    return cancelRestore(name).thenCompose(cancelled -> inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force)));
+                    return cancelRestore(name)
+                            .thenCompose(cancelled -> inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force)));
                 })
                 .thenCompose(gone -> clones.removeParts(name))
                 .thenCompose(gone -> catalog.get().change("removing deployment " + name, picture -> {
@@ -278,7 +284,8 @@ public record DeploymentChanges(
                     }
                     List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
                     then.add(Kind.ROLLOUTS.delete(name));
-                    Stream.of(Kind.SCHEDULES, Kind.SNAPSHOT_SCHEDULES, Kind.CLONES, Kind.ADDRESS_SWAPS).forEach(kind -> then.add(kind.delete(name)));
+                    Stream.of(Kind.SCHEDULES, Kind.SNAPSHOT_SCHEDULES, Kind.CLONES, Kind.ADDRESS_SWAPS)
+                            .forEach(kind -> then.add(kind.delete(name)));
                     then.addAll(DeploymentStatus.deleteSteps(picture, name));
                     Revision.all(picture, name)
                             .keySet()

@@ -1,52 +1,60 @@
 package dev.stardust.ops.deployment;
 
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.scheduler.actor.RestoreDeployment;
-import java.util.concurrent.CopyOnWriteArrayList;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.spec.CloneSettings;
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import java.util.List;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Objects;
+import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.input.SpecParser;
+import dev.stardust.ops.resource.DeploymentSnapshots;
+import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.Leader;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Stream;
+import dev.stardust.scheduler.actor.RestoreDeployment;
 import dev.stardust.scheduler.actor.RestorePlan;
-import dev.stardust.vm.catalog.Revision;
-import java.util.concurrent.CompletionStage;
-import java.time.Instant;
-import java.util.Map;
-import dev.stardust.ops.api.Caller;
-import java.util.Set;
-import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.catalog.CloneEntry;
-import dev.stardust.ops.resource.DeploymentSnapshots;
-import dev.stardust.ops.input.SpecParser;
-import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
-import java.time.temporal.ChronoUnit;
-import java.util.function.Supplier;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CloneEntry;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.cluster.protocol.Causes;
-
-import dev.stardust.ops.resource.Deployments.Plan;
-import dev.stardust.ops.input.Names;
-import dev.stardust.ops.api.Job;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SaveRestrictions;
+import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Restores a deployment from one of its snapshots, or starts a clone of one. The leader does the work. Internal: not part of the supported API. */
 public record DeploymentRestorer(
-        Supplier<Catalog> catalog, Supplier<Leader> leader, DeploymentSnapshotService snapshots, SpecResolver resolver, DeploymentViews views) {
+        Supplier<Catalog> catalog,
+        Supplier<Leader> leader,
+        DeploymentSnapshotService snapshots,
+        SpecResolver resolver,
+        DeploymentViews views) {
+
+    private static final int MIN_IDLE_S = 10;
 
     public CompletionStage<Plan> restore(String deployment, DeploymentSnapshots.Restore request, Job job) {
         String snapshot = DeploymentSnapshot.name(deployment, request.snapshot());
         List<String> news = new CopyOnWriteArrayList<>();
-        Supplier<CompletionStage<RestorePlan.Wanted>> planned = () -> catalog.get().current().thenCompose(picture -> {
-            Revision file = fileOf(picture, snapshot, "restore of " + snapshot);
-            return wanted(snapshot, file, true, null, job.caller());
-        });
+        Supplier<CompletionStage<RestorePlan.Wanted>> planned =
+                () -> catalog.get().current().thenCompose(picture -> {
+                    Revision file = fileOf(picture, snapshot, "restore of " + snapshot);
+                    return wanted(snapshot, file, true, null, job.caller());
+                });
         // It is planned first, so that a refused restore leaves no snapshot.
         return catalog.get().holding(() -> planned.get()
                 .thenCompose(wanted -> Boolean.TRUE.equals(request.forget())
@@ -58,17 +66,25 @@ public record DeploymentRestorer(
     private CompletionStage<?> saveCurrentState(RestorePlan.Wanted wanted, List<String> news, Job job) {
         String deployment = wanted.deployment();
         Picture picture = catalog.get().now();
-        List<String> volumes = wanted.volumes().keySet().stream().filter(picture.volumes()::containsKey).toList();
+        List<String> volumes = wanted.volumes().keySet().stream()
+                .filter(picture.volumes()::containsKey)
+                .toList();
         if (picture.index().vmsOf(deployment).isEmpty() && volumes.isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
         return snapshots
-                .take(deployment, true, "before the restore of " + wanted.snapshot(), DeploymentSnapshot.Origin.RESTORE, volumes)
+                .take(
+                        deployment,
+                        true,
+                        "before the restore of " + wanted.snapshot(),
+                        DeploymentSnapshot.Origin.RESTORE,
+                        volumes)
                 .handle((saved, failure) -> {
                     if (failure != null) {
                         throw new ClusterException(
                                 ErrorCode.REFUSED,
-                                "nothing was restored, because the current state cannot be saved: " + Causes.text(failure)
+                                "nothing was restored, because the current state cannot be saved: "
+                                        + Causes.text(failure)
                                         + ". To discard the current VMs and the content of their volumes, add --forget");
                     }
                     return report(deployment, news, "the current state is saved as " + saved.name(), job);
@@ -82,24 +98,40 @@ public record DeploymentRestorer(
         if (request.ttlS() != null && request.ttlS() < 1) {
             throw new ClusterException(ErrorCode.USAGE, "--ttl must be at least one second: omit it to keep the clone");
         }
+        if (request.idleS() != null && request.idleS() < MIN_IDLE_S) {
+            throw new ClusterException(ErrorCode.USAGE, "--idle-timeout must be at least " + MIN_IDLE_S + " seconds");
+        }
         boolean memory = !Boolean.FALSE.equals(request.memory());
         List<String> news = new CopyOnWriteArrayList<>();
         return catalog.get().holding(() -> sourceOf(deployment, request, memory, news, job)
                 .thenCompose(snapshot -> catalog.get().current().thenCompose(picture -> {
-                    Revision file = cloned(picture, fileOf(picture, snapshot, "clone of " + snapshot), deployment, request);
+                    Revision file =
+                            cloned(picture, fileOf(picture, snapshot, "clone of " + snapshot), deployment, request);
                     String expires = request.ttlS() == null
                             ? null
-                            : Instant.now().plusSeconds(request.ttlS()).truncatedTo(ChronoUnit.SECONDS).toString();
-                    return wanted(snapshot, file, memory, new CloneEntry(snapshot, expires, Set.of(), Set.of()), job.caller());
+                            : Instant.now()
+                                    .plusSeconds(request.ttlS())
+                                    .truncatedTo(ChronoUnit.SECONDS)
+                                    .toString();
+                    return wanted(
+                            snapshot,
+                            file,
+                            memory,
+                            new CloneEntry(snapshot, expires, request.idleS(), Set.of(), Set.of()),
+                            job.caller());
                 }))
                 .thenCompose(wanted -> submit(wanted, news, job)));
     }
 
     /** Returns the snapshot to clone. A new one is taken only if the clone's name and file are valid. */
-    private CompletionStage<String> sourceOf(String deployment, DeploymentSnapshots.Clone request, boolean memory, List<String> news, Job job) {
+    private CompletionStage<String> sourceOf(
+            String deployment, DeploymentSnapshots.Clone request, boolean memory, List<String> news, Job job) {
         return catalog.get().current().thenCompose(picture -> {
-            if (request.name().equals(deployment) || picture.find(Kind.DEPLOYMENTS, request.name()).isPresent()) {
-                throw new ClusterException(ErrorCode.CONFLICT, "the name " + request.name() + " is taken: choose another name for the clone");
+            if (request.name().equals(deployment)
+                    || picture.find(Kind.DEPLOYMENTS, request.name()).isPresent()) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "the name " + request.name() + " is taken: choose another name for the clone");
             }
             if (request.snapshot() != null) {
                 return CompletableFuture.completedStage(DeploymentSnapshot.name(deployment, request.snapshot()));
@@ -107,7 +139,12 @@ public record DeploymentRestorer(
             DeploymentSnapshotter.members(picture, deployment);
             parse(cloned(picture, Revision.all(picture, deployment).lastEntry().getValue(), deployment, request));
             return snapshots
-                    .take(deployment, memory, "for the clone " + request.name(), DeploymentSnapshot.Origin.CLONE, List.of())
+                    .take(
+                            deployment,
+                            memory,
+                            "for the clone " + request.name(),
+                            DeploymentSnapshot.Origin.CLONE,
+                            List.of())
                     .thenApply(saved -> {
                         report(request.name(), news, "saved " + deployment + " as " + saved.name(), job);
                         return saved.name();
@@ -117,7 +154,8 @@ public record DeploymentRestorer(
 
     private static Revision cloned(Picture picture, Revision file, String original, DeploymentSnapshots.Clone request) {
         CloneSettings earlier = file.overridesOrNone().cloned();
-        List<String> originals = Stream.concat(Stream.ofNullable(earlier).flatMap(had -> had.originals().stream()), Stream.of(original))
+        List<String> originals = Stream.concat(
+                        Stream.ofNullable(earlier).flatMap(had -> had.originals().stream()), Stream.of(original))
                 .distinct()
                 .toList();
         return file.overriding(CloneOverrides.completed(
@@ -126,7 +164,8 @@ public record DeploymentRestorer(
                 file.text(),
                 request.name(),
                 new CloneSettings(originals, Boolean.TRUE.equals(request.egress()), Map.of(), Set.of()),
-                DeployOverrides.parse(null, Objects.requireNonNullElse(request.ports(), List.of())).ports()));
+                DeployOverrides.parse(null, Objects.requireNonNullElse(request.ports(), List.of()))
+                        .ports()));
     }
 
     private static Revision fileOf(Picture picture, String snapshot, String note) {
@@ -141,14 +180,25 @@ public record DeploymentRestorer(
         return SpecParser.parse(file.file(), file.text(), file.counts(), file.overridesOrNone());
     }
 
-    private CompletionStage<RestorePlan.Wanted> wanted(String snapshot, Revision file, boolean memory, CloneEntry cloned, Caller caller) {
+    private CompletionStage<RestorePlan.Wanted> wanted(
+            String snapshot, Revision file, boolean memory, CloneEntry cloned, Caller caller) {
         DeploymentSpec target = parse(file);
         return resolver.resolved(target, target.name(), "", null, file, caller).thenApply(resolved -> {
             Picture picture = resolved.picture();
             DeploymentSpec original = parse(fileOf(picture, snapshot, ""));
-            RestorePlan.Wanted wanted = new SnapshotVms(picture, snapshot, original, target, resolved.vms(), memory).wanted(target, file, cloned);
+            RestorePlan.Wanted wanted = new SnapshotVms(picture, snapshot, original, target, resolved.vms(), memory)
+                    .wanted(target, file, cloned);
             wanted.vms().forEach(vm -> SpecRights.require(caller, vm.spec()));
             wanted.volumes().keySet().forEach(volume -> caller.requireCovered("volume", volume));
+            if (cloned != null && cloned.idleS() != null) {
+                wanted.vms()
+                        .forEach(vm -> SaveRestrictions.whySleepless(vm.spec()).ifPresent(why -> {
+                            throw new ClusterException(
+                                    ErrorCode.USAGE,
+                                    "cannot use --idle-timeout, because VM "
+                                            + vm.spec().name() + " cannot sleep: " + why);
+                        }));
+            }
             RestorePlan.of(picture, wanted);
             return wanted;
         });
@@ -156,21 +206,41 @@ public record DeploymentRestorer(
 
     private CompletionStage<Plan> submit(RestorePlan.Wanted wanted, List<String> news, Job job) {
         String deployment = wanted.deployment();
-        DeploymentSnapshot.require(catalog.get().now(), wanted.snapshot()).notes().forEach(note -> report(deployment, news, note, job));
+        DeploymentSnapshot.require(catalog.get().now(), wanted.snapshot())
+                .notes()
+                .forEach(note -> report(deployment, news, note, job));
         return leader.get()
                 .decide("restoring " + deployment, replyTo -> RestoreDeployment.of(wanted, replyTo))
-                .thenCompose(decision -> leader.get()
-                        .follow(
-                                decision,
-                                progress -> report(deployment, news, progress.message(), job),
-                                () -> catalog.get()
-                                        .now()
-                                        .find(Kind.RESTORES, deployment)
-                                        .filter(stored -> stored.id().equals(decision.decided().id()))
-                                        .isPresent(),
-                                stored -> "the leader went down. The next leader finishes the work: see 'stardust deployment ls'"))
+                .thenCompose(
+                        decision -> leader.get()
+                                .follow(
+                                        decision,
+                                        progress -> report(deployment, news, progress.message(), job),
+                                        () -> catalog.get()
+                                                .now()
+                                                .find(Kind.RESTORES, deployment)
+                                                .filter(stored -> stored.id()
+                                                        .equals(decision.decided()
+                                                                .id()))
+                                                .isPresent(),
+                                        stored ->
+                                                "the leader went down. The next leader finishes the work: see 'stardust deployment ls'"))
                 .thenCompose(done -> views.get(deployment))
-                .thenApply(details -> new Plan(deployment, List.of(), null, null, details.vms(), null, List.copyOf(news)));
+                .thenApply(details -> {
+                    if (wanted.cloned() != null) {
+                        portsOf(wanted).forEach(line -> report(deployment, news, line, job));
+                    }
+                    return new Plan(deployment, List.of(), null, null, details.vms(), null, List.copyOf(news));
+                });
+    }
+
+    private static Stream<String> portsOf(RestorePlan.Wanted wanted) {
+        return wanted.vms().stream().flatMap(vm -> vm.spec().clusterInterface().stream()
+                .flatMap(cluster -> cluster.ports().stream())
+                .map(PublishedPort::port)
+                .map(port -> "port " + port.guestPort() + "/" + port.transport() + " of " + vm.replicaGroup()
+                        + " is published at " + Objects.requireNonNullElse(port.address(), "0.0.0.0") + ":"
+                        + port.hostPort()));
     }
 
     private static List<String> report(String deployment, List<String> news, String line, Job job) {

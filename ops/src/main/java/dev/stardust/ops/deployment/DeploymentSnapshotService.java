@@ -1,35 +1,35 @@
 package dev.stardust.ops.deployment;
 
-import java.util.concurrent.CompletionStage;
-import java.util.Comparator;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import java.util.UUID;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.scheduler.actor.SnapshotDeployment;
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Objects;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.ops.resource.DeploymentSnapshots;
-import java.util.Locale;
-import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.resource.Named;
-import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
-import java.util.function.Supplier;
-import dev.stardust.vm.catalog.SnapshotSchedule;
-import dev.stardust.vm.catalog.Picture;
-
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.DeploymentSnapshots.Schedule;
 import dev.stardust.ops.resource.DeploymentSnapshots.Snapshot;
-import dev.stardust.ops.input.Names;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.scheduler.actor.SnapshotDeployment;
+import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SnapshotSchedule;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** Takes, lists, schedules and removes the snapshots of whole deployments. Internal: not part of the supported API. */
-public record DeploymentSnapshotService(Supplier<Catalog> catalog, Supplier<Leader> leader, Supplier<SnapshotDesk> snapshots) {
+public record DeploymentSnapshotService(
+        Supplier<Catalog> catalog, Supplier<Leader> leader, Supplier<SnapshotDesk> snapshots) {
     private static final int MAX_MESSAGE_LENGTH = 1_000;
     private static final int MIN_INTERVAL_S = 10;
     private static final int DEFAULT_KEEP = 7;
@@ -65,50 +65,73 @@ public record DeploymentSnapshotService(Supplier<Catalog> catalog, Supplier<Lead
 
     public CompletionStage<Snapshot> take(String deployment, DeploymentSnapshots.Take request) {
         if (request.message() != null && request.message().length() > MAX_MESSAGE_LENGTH) {
-            throw new ClusterException(ErrorCode.USAGE, "a snapshot's message can have at most " + MAX_MESSAGE_LENGTH + " characters");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "a snapshot's message can have at most " + MAX_MESSAGE_LENGTH + " characters");
         }
-        return take(deployment, !Boolean.FALSE.equals(request.memory()), request.message(), DeploymentSnapshot.Origin.REQUEST, List.of());
+        return take(
+                deployment,
+                !Boolean.FALSE.equals(request.memory()),
+                request.message(),
+                DeploymentSnapshot.Origin.REQUEST,
+                List.of());
     }
 
-    CompletionStage<Snapshot> take(String deployment, boolean memory, String message, DeploymentSnapshot.Origin origin, List<String> volumes) {
-        var request = new DeploymentSnapshotter.Request(UUID.randomUUID().toString(), deployment, memory, message, origin, volumes);
+    CompletionStage<Snapshot> take(
+            String deployment, boolean memory, String message, DeploymentSnapshot.Origin origin, List<String> volumes) {
+        var request = new DeploymentSnapshotter.Request(
+                UUID.randomUUID().toString(), deployment, memory, message, origin, volumes);
         return catalog.get()
                 .current()
                 .thenApply(picture -> DeploymentSnapshotter.members(picture, deployment))
-                .thenCompose(possible -> leader.get().decide("snapshotting " + deployment, replyTo -> new SnapshotDeployment(request, replyTo)))
+                .thenCompose(possible -> leader.get()
+                        .decide("snapshotting " + deployment, replyTo -> new SnapshotDeployment(request, replyTo)))
                 .thenCompose(decision -> leader.get()
                         .follow(
                                 decision,
                                 progress -> {},
                                 () -> false,
-                                stored -> "the leader went down during the snapshot. The VMs resume by themselves: check 'stardust deployment snapshots "
-                                        + deployment + "', and try again"))
+                                stored ->
+                                        "the leader went down during the snapshot. The VMs resume by themselves: check 'stardust deployment snapshots "
+                                                + deployment + "', and try again"))
                 .thenCompose(done -> catalog.get().current())
                 .thenApply(picture -> DeploymentSnapshot.all(picture, deployment).entrySet().stream()
                         .filter(each -> each.getValue().request().equals(request.id()))
                         .map(each -> view(picture, DeploymentSnapshot.name(deployment, each.getKey())))
                         .findFirst()
-                        .orElseThrow(() -> new ClusterException(ErrorCode.CONFLICT, "the new snapshot of " + deployment + " has been removed already")));
+                        .orElseThrow(() -> new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "the new snapshot of " + deployment + " has been removed already")));
     }
 
     public CompletionStage<Named> remove(String deployment, String number, boolean force) {
-        return snapshots.get().removeWhole(deployment + "@" + Names.printable(number), force).thenApply(Named::new);
+        return snapshots
+                .get()
+                .removeWhole(deployment + "@" + Names.printable(number), force)
+                .thenApply(Named::new);
     }
 
     public CompletionStage<Schedule> schedule(String deployment, Schedule request) {
         SnapshotSchedule schedule = new SnapshotSchedule(
-                request.everyS(), Objects.requireNonNullElse(request.keep(), DEFAULT_KEEP), !Boolean.FALSE.equals(request.memory()));
-        if ((schedule.everyS() != 0 && schedule.everyS() < MIN_INTERVAL_S) || schedule.keep() < 1 || schedule.keep() > MAX_KEEP) {
+                request.everyS(),
+                Objects.requireNonNullElse(request.keep(), DEFAULT_KEEP),
+                !Boolean.FALSE.equals(request.memory()));
+        if ((schedule.everyS() != 0 && schedule.everyS() < MIN_INTERVAL_S)
+                || schedule.keep() < 1
+                || schedule.keep() > MAX_KEEP) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "a snapshot schedule needs an interval of at least " + MIN_INTERVAL_S + " s, and must keep 1 to " + MAX_KEEP + " snapshots");
+                    "a snapshot schedule needs an interval of at least " + MIN_INTERVAL_S + " s, and must keep 1 to "
+                            + MAX_KEEP + " snapshots");
         }
         return catalog.get().change("scheduling the snapshots of " + deployment, picture -> {
             picture.require(Kind.DEPLOYMENTS, "deployment", deployment);
             picture.requireLevel(HostEntry.CLONES_LEVEL);
             return new Change<>(
                     List.of(picture.unchanged(Kind.DEPLOYMENTS, deployment)),
-                    List.of(schedule.everyS() == 0 ? Kind.SNAPSHOT_SCHEDULES.delete(deployment) : Kind.SNAPSHOT_SCHEDULES.put(deployment, schedule)),
+                    List.of(
+                            schedule.everyS() == 0
+                                    ? Kind.SNAPSHOT_SCHEDULES.delete(deployment)
+                                    : Kind.SNAPSHOT_SCHEDULES.put(deployment, schedule)),
                     new Schedule(schedule.everyS(), schedule.keep(), schedule.memory()));
         });
     }

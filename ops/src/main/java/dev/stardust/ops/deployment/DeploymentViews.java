@@ -1,7 +1,5 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.vm.catalog.CloneEntry;
-
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.MemberRevision;
@@ -10,6 +8,7 @@ import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.Kind;
@@ -64,7 +63,11 @@ public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
                         .flatMap(vm -> picture.find(Kind.VMS, vm.name()).stream())
                         .filter(status::isUpToDate)
                         .count(),
-                picture.find(Kind.RESTORES, name).isPresent() ? "restoring" : status.rollout() == null ? null : status.rollout().state().label(),
+                picture.find(Kind.RESTORES, name).isPresent()
+                        ? "restoring"
+                        : status.rollout() == null
+                                ? null
+                                : status.rollout().state().label(),
                 (int) wanted.stream().filter(DeploymentViews::isFailing).count(),
                 picture.find(Kind.CLONES, name).map(CloneEntry::snapshot).orElse(null),
                 picture.find(Kind.CLONES, name).map(CloneEntry::expires).orElse(null));

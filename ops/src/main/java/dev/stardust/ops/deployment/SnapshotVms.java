@@ -1,36 +1,35 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.spec.CloneSettings;
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.vm.spec.SharedMount;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Collectors;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.RestorePlan;
-import dev.stardust.vm.catalog.Revision;
-import java.util.HashMap;
-import java.util.Optional;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.UUID;
-import java.util.TreeMap;
-import dev.stardust.vm.spec.VolumeMount;
-import java.util.Map;
-import dev.stardust.vm.catalog.StartSource;
-import java.util.Set;
-import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.CloneEntry;
-import dev.stardust.vm.spec.VmSpec;
-import java.util.ArrayList;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.spec.Extras;
-
+import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.DeploymentSnapshot.Member;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.SharedMount;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
  * Puts the state of a deployment's snapshot into the VMs of its file, for a restore or for a clone. The file is resolved as in a
@@ -54,14 +53,21 @@ final class SnapshotVms {
      * @param target the same file with the options of the result
      * @param resolved the VMs of {@code target}
      */
-    SnapshotVms(Picture picture, String snapshotName, DeploymentSpec original, DeploymentSpec target, List<VmEntry> resolved, boolean withMemory) {
+    SnapshotVms(
+            Picture picture,
+            String snapshotName,
+            DeploymentSpec original,
+            DeploymentSpec target,
+            List<VmEntry> resolved,
+            boolean withMemory) {
         this.picture = picture;
         this.snapshotName = snapshotName;
         this.withMemory = withMemory;
         snapshot = DeploymentSnapshot.require(picture, snapshotName);
         clones = !original.name().equals(target.name());
         Map<String, String> names = pair(original, target);
-        Map<String, VmEntry> byName = resolved.stream().collect(Collectors.toMap(vm -> vm.spec().name(), vm -> vm));
+        Map<String, VmEntry> byName =
+                resolved.stream().collect(Collectors.toMap(vm -> vm.spec().name(), vm -> vm));
         for (Member member : snapshot.vms()) {
             add(member, byName.get(names.get(member.vm())), target.prefix());
         }
@@ -72,7 +78,8 @@ final class SnapshotVms {
                     .map(VolumeMount::name)
                     .collect(Collectors.toSet());
             snapshot.volumes().keySet().stream()
-                    .filter(volume -> !mounted.contains(volume) && picture.volumes().containsKey(volume))
+                    .filter(volume ->
+                            !mounted.contains(volume) && picture.volumes().containsKey(volume))
                     .forEach(volume -> volumes.put(volume, volume));
         }
         if (vms.stream().allMatch(vm -> StartSource.of(vm.spec()).isColdBoot())) {
@@ -89,7 +96,9 @@ final class SnapshotVms {
             names.put(before.get(i).name(), after.get(i).name());
             List<SharedMount> shares = before.get(i).extras().shares();
             for (int share = 0; share < shares.size(); share++) {
-                names.put(shares.get(share).server(), after.get(i).extras().shares().get(share).server());
+                names.put(
+                        shares.get(share).server(),
+                        after.get(i).extras().shares().get(share).server());
             }
         }
         return names;
@@ -106,7 +115,9 @@ final class SnapshotVms {
                 .map(VmEntry::spec)
                 .or(() -> Optional.of(own.spec()).filter(saved -> !clones))
                 .map(ResolvedSpec::id)
-                .orElseGet(() -> picture.vms().containsKey(name) ? null : UUID.randomUUID().toString().replace("-", ""));
+                .orElseGet(() -> picture.vms().containsKey(name)
+                        ? null
+                        : UUID.randomUUID().toString().replace("-", ""));
         VmEntry wanted = inFile.with(inFile.spec().withId(id)).pinnedTo(member.host());
         ResolvedSpec saved = own.withDeployment(member.snapshot());
         boolean isJob = wanted.ruled().schedule() != null;
@@ -116,11 +127,14 @@ final class SnapshotVms {
         saved = clones ? copied(saved, wanted.spec(), prefix) : saved;
         for (VolumeMount mount : saved.extras().volumes()) {
             // Other deployments may read a volume that this one only reads.
-            if (!clones && snapshot.volumes().containsKey(mount.name()) && (!mount.readOnly() || !picture.volumes().containsKey(mount.name()))) {
+            if (!clones
+                    && snapshot.volumes().containsKey(mount.name())
+                    && (!mount.readOnly() || !picture.volumes().containsKey(mount.name()))) {
                 volumes.put(mount.name(), mount.name());
             }
         }
-        ResolvedSpec emptied = saved.withVolumes(saved.extras().volumes().stream().map(mount -> mount.now(null)).toList());
+        ResolvedSpec emptied = saved.withVolumes(
+                saved.extras().volumes().stream().map(mount -> mount.now(null)).toList());
         vms.add(wanted.back(emptied, member.snapshot()));
         if (runs) {
             started.add(name);
@@ -135,10 +149,13 @@ final class SnapshotVms {
         if (saved.networks().stream().anyMatch(nic -> nic.cluster() == null)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot clone VM " + saved.name() + ": it has an interface with NAT or a bridge, through which it would reach the original");
+                    "cannot clone VM " + saved.name()
+                            + ": it has an interface with NAT or a bridge, through which it would reach the original");
         }
         Extras extras = saved.extras()
-                .withVolumes(saved.extras().volumes().stream().map(mount -> copied(mount, inFile, prefix)).toList())
+                .withVolumes(saved.extras().volumes().stream()
+                        .map(mount -> copied(mount, inFile, prefix))
+                        .toList())
                 .withShares(inFile.extras().shares())
                 .withFolders(CloneSettings.readOnly(saved.extras().folders()));
         return saved.toBuilder()
@@ -162,14 +179,16 @@ final class SnapshotVms {
         if (!VolumeMount.wrongName(name).isEmpty() || (other != null && !other.equals(saved.name()))) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot clone volume " + saved.name() + ": its name would be " + name + ", which is too long or that of another volume");
+                    "cannot clone volume " + saved.name() + ": its name would be " + name
+                            + ", which is too long or that of another volume");
         }
         return saved.renamed(name);
     }
 
     RestorePlan.Wanted wanted(DeploymentSpec target, Revision file, CloneEntry cloned) {
         Map<String, VolumeSnapshot> contents = new TreeMap<>();
-        volumes.forEach((name, former) -> Optional.ofNullable(snapshot.volumes().get(former)).ifPresent(content -> contents.put(name, content)));
+        volumes.forEach((name, former) ->
+                Optional.ofNullable(snapshot.volumes().get(former)).ifPresent(content -> contents.put(name, content)));
         return new RestorePlan.Wanted(
                 target.name(),
                 snapshotName,

@@ -1,10 +1,5 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.scheduler.actor.SnapshotDeployment;
-import dev.stardust.vm.actor.ResetVm;
-import dev.stardust.vm.actor.BarrierRequest;
-import dev.stardust.scheduler.actor.RestoreDeployment;
-
 import dev.stardust.chunk.ring.ChunkMessages;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventWatch;
@@ -24,9 +19,12 @@ import dev.stardust.scheduler.actor.MoveOffline;
 import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.Resize;
+import dev.stardust.scheduler.actor.RestoreDeployment;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.actor.SchedulerV1;
+import dev.stardust.scheduler.actor.SnapshotDeployment;
 import dev.stardust.scheduler.collect.HostCollection;
+import dev.stardust.vm.actor.BarrierRequest;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.ConsolePart;
 import dev.stardust.vm.actor.CopyPart;
@@ -40,6 +38,7 @@ import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.NetworkRequest;
 import dev.stardust.vm.actor.ProgressMeter;
 import dev.stardust.vm.actor.Reconfigure;
+import dev.stardust.vm.actor.ResetVm;
 import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
@@ -89,10 +88,10 @@ public final class NodeWireTypes {
                 .register("host.base-saved", 1, BaseSaver.Saved.class)
                 .register("host.vm-reply", 1, VmReply.class)
                 .register("host.run-as", 1, HostActor.RunAs.class)
-.register("host.reset", 1, ResetVm.class)
-.register("host.barrier", 1, BarrierRequest.class)
-.register("scheduler.snapshot-deployment", 1, SnapshotDeployment.class)
-.register("scheduler.restore-deployment", 1, RestoreDeployment.class)
+                .register("host.reset", 1, ResetVm.class)
+                .register("host.barrier", 1, BarrierRequest.class)
+                .register("scheduler.snapshot-deployment", 1, SnapshotDeployment.class)
+                .register("scheduler.restore-deployment", 1, RestoreDeployment.class)
                 .register("host.reconfigure", 1, Reconfigure.class)
                 .register("host.reconfigured", 1, Reconfigure.Result.class)
                 .register("scheduler.deploy", 1, SchedulerV1.Deploy.class)

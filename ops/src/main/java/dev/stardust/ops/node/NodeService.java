@@ -1,7 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.deployment.CloneExpiry;
-
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
@@ -13,6 +11,7 @@ import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.MetricsToken;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.backup.ScheduledBackups;
+import dev.stardust.ops.deployment.CloneExpiry;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -62,7 +61,7 @@ final class NodeService implements AutoCloseable {
     private final Door door;
     private final EncryptionSwitch encryption;
     private final ScheduledBackups backups;
- private final CloneExpiry cloneExpiry;
+    private final CloneExpiry cloneExpiry;
     private final Routes routes = new Routes();
     private final JobTracker jobs = routes.jobs();
     private volatile boolean starting;
@@ -144,7 +143,7 @@ final class NodeService implements AutoCloseable {
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, session::currentMember);
         backups = new ScheduledBackups(() -> session.currentMember().map(ServiceWiring::backupRunner));
- cloneExpiry = new CloneExpiry(() -> session.currentMember().map(ServiceWiring::cloneExpiry));
+        cloneExpiry = new CloneExpiry(() -> session.currentMember().map(ServiceWiring::cloneExpiry));
     }
 
     private void addAccessRoutes(AuditLog audit) {
@@ -353,7 +352,7 @@ final class NodeService implements AutoCloseable {
     @Override
     public void close() {
         backups.close();
- cloneExpiry.close();
+        cloneExpiry.close();
         keySync.close();
         recoveries.close();
         session.close();

@@ -149,7 +149,11 @@ record StateEntries(Map<String, String> values, long revision) {
                         List.of(
                                 Kind.REVISIONS,
                                 Kind.ROLLOUTS,
-                                Kind.ROLLOUT_STEPS, Kind.RESTORES, Kind.CLONES, Kind.ADDRESS_SWAPS, Kind.DRAINS,
+                                Kind.ROLLOUT_STEPS,
+                                Kind.RESTORES,
+                                Kind.CLONES,
+                                Kind.ADDRESS_SWAPS,
+                                Kind.DRAINS,
                                 Kind.SHUTDOWNS,
                                 Kind.LABELS,
                                 Kind.REMOVED,

@@ -1,8 +1,7 @@
 package dev.stardust.ops.resource;
 
-import java.util.List;
-
 import dev.stardust.ops.resource.Deployments.Plan;
+import java.util.List;
 
 /** The API operations on snapshots and clones of whole deployments. Internal: not part of the supported API. */
 public final class DeploymentSnapshots {
@@ -69,10 +68,18 @@ public final class DeploymentSnapshots {
      * @param snapshot the number of the snapshot to copy; without it, a new one is taken
      * @param memory false to boot the VMs from their disks
      * @param ttlS the seconds after which the clone is removed with its volumes and networks
+     * @param idleS the seconds without outside traffic after which all its VMs sleep
      * @param egress true to let the clone reach the outside as its file allows
      * @param ports mappings of the form {@code FILE_PORT=PORT}; other ports are mapped to free ones on loopback
      */
-    public record Clone(@Needed String name, Integer snapshot, Boolean memory, Integer ttlS, Boolean egress, List<String> ports) {}
+    public record Clone(
+            @Needed String name,
+            Integer snapshot,
+            Boolean memory,
+            Integer ttlS,
+            Integer idleS,
+            Boolean egress,
+            List<String> ports) {}
 
     /**
      * One snapshot.

@@ -152,8 +152,8 @@ public final class Deployments {
      * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
      * @param status {@code updating}, {@code rolling back}, {@code halted}, {@code held} or {@code restoring}; missing if no deploy is unfinished
      * @param failing the wanted VMs that are unhealthy, have crashed or are lost; missing from an older version
- * @param cloneOf the snapshot that it is a clone of; missing for any other deployment
- * @param expires when a clone is removed, ISO 8601
+     * @param cloneOf the snapshot that it is a clone of; missing for any other deployment
+     * @param expires when a clone is removed, ISO 8601
      */
     public record Summary(
             String name,
@@ -163,9 +163,21 @@ public final class Deployments {
             int revision,
             Integer wanted,
             Integer upToDate,
-            @OneOf({"updating", "rolling back", "halted", "held", "restoring"}) String status, Integer failing, String cloneOf, String expires) {
+            @OneOf({"updating", "rolling back", "halted", "held", "restoring"}) String status,
+            Integer failing,
+            String cloneOf,
+            String expires) {
         /** The summary of a deployment that is no clone. */
-        public Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted, Integer upToDate, String status, Integer failing) {
+        public Summary(
+                String name,
+                int vms,
+                int running,
+                long memoryMib,
+                int revision,
+                Integer wanted,
+                Integer upToDate,
+                String status,
+                Integer failing) {
             this(name, vms, running, memoryMib, revision, wanted, upToDate, status, failing, null, null);
         }
 

@@ -72,14 +72,15 @@ record DeploymentRoutes(
     private Revision revision(Call<String> file) {
         String name = name(file);
         String last = name.substring(name.lastIndexOf('/') + 1);
-        Revision given = Revision.of( name,
+        Revision given = Revision.of(
+                        name,
                         file.body(),
                         Map.of(),
                         "deploy of " + last,
                         file.is("prune"),
                         new HashSet<>(file.all("fresh-disk")))
                 .overriding(overrides(file));
- return deployments.completed(given, file.body());
+        return deployments.completed(given, file.body());
     }
 
     private static DeployOverrides overrides(Call<String> file) {

@@ -1,10 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.deployment.CloneExpiry;
-import dev.stardust.ops.deployment.DeploymentSnapshotService;
-import dev.stardust.ops.deployment.DeploymentRestorer;
-import dev.stardust.ops.deployment.CloneRemoval;
-
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.s3.BucketTier;
@@ -39,8 +34,12 @@ import dev.stardust.ops.cluster.MemoryUsage;
 import dev.stardust.ops.cluster.Rebalancer;
 import dev.stardust.ops.cluster.StorageService;
 import dev.stardust.ops.cluster.TierService;
+import dev.stardust.ops.deployment.CloneExpiry;
+import dev.stardust.ops.deployment.CloneRemoval;
 import dev.stardust.ops.deployment.DeploymentChanges;
+import dev.stardust.ops.deployment.DeploymentRestorer;
 import dev.stardust.ops.deployment.DeploymentService;
+import dev.stardust.ops.deployment.DeploymentSnapshotService;
 import dev.stardust.ops.deployment.DeploymentViews;
 import dev.stardust.ops.deployment.ProjectConverter;
 import dev.stardust.ops.deployment.SpecResolver;
@@ -222,9 +221,16 @@ public final class ServiceWiring {
                 new DeploymentService(catalog, eventLog, resolver, starter, new FileServerImage(imports));
         DeploymentViews views = new DeploymentViews(catalog, vms);
         BundleReader bundles = new BundleReader(settings, catalog, jobs, web);
-        new DeploymentRoutes(deployments, views, new DeploymentChanges(catalog, vms, deployments, views, cloneRemoval()), starter).addTo(routes);
+        new DeploymentRoutes(
+                        deployments,
+                        views,
+                        new DeploymentChanges(catalog, vms, deployments, views, cloneRemoval()),
+                        starter)
+                .addTo(routes);
         DeploymentSnapshotService wholeSnapshots = new DeploymentSnapshotService(catalog, leader, snapshots);
-        new DeploymentSnapshotRoutes(wholeSnapshots, new DeploymentRestorer(catalog, leader, wholeSnapshots, resolver, views)).addTo(routes);
+        new DeploymentSnapshotRoutes(
+                        wholeSnapshots, new DeploymentRestorer(catalog, leader, wholeSnapshots, resolver, views))
+                .addTo(routes);
         new SecretRoutes(new SecretService(
                         catalog, registry, secrets, io, uploads, new SecretRolls(catalog, vms, deployments)))
                 .addTo(routes);
@@ -303,7 +309,12 @@ public final class ServiceWiring {
         return new CloneRemoval(
                 catalog,
                 snapshots,
-                new VolumeService(identity, catalog, registry, hostDesk, new VolumeContents(identity, catalog, registry, snapshots)),
+                new VolumeService(
+                        identity,
+                        catalog,
+                        registry,
+                        hostDesk,
+                        new VolumeContents(identity, catalog, registry, snapshots)),
                 new NetworkService(catalog, hostDesk));
     }
 
@@ -312,7 +323,8 @@ public final class ServiceWiring {
         return new CloneExpiry.Services(member.catalog(), member.keepers().events(), () -> {
             ServiceWiring wiring = new ServiceWiring(null, () -> member);
             VmService vms = wiring.vmService();
-            return new DeploymentChanges(wiring.catalog, vms, null, new DeploymentViews(wiring.catalog, vms), wiring.cloneRemoval());
+            return new DeploymentChanges(
+                    wiring.catalog, vms, null, new DeploymentViews(wiring.catalog, vms), wiring.cloneRemoval());
         });
     }
 

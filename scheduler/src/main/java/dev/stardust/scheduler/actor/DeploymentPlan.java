@@ -159,9 +159,12 @@ public final class DeploymentPlan {
             ApplicationPlan.requirePossible(picture, deployment, wanted);
         }
         if (options.revision() != null
-                && picture.find(Kind.CLONES, deployment).isPresent() != (options.revision().overridesOrNone().cloned() != null)) {
+                && picture.find(Kind.CLONES, deployment).isPresent()
+                        != (options.revision().overridesOrNone().cloned() != null)) {
             throw new ClusterException(
-                    ErrorCode.CONFLICT, "deployment " + deployment + " was cloned or removed after this request was made: deploy its file again");
+                    ErrorCode.CONFLICT,
+                    "deployment " + deployment
+                            + " was cloned or removed after this request was made: deploy its file again");
         }
         if (!options.scaled().isEmpty()) {
             ApplicationPlan.requireNotHalted(picture, deployment);

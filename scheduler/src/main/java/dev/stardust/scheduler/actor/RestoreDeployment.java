@@ -1,18 +1,19 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.Set;
-import java.util.List;
-import org.apache.pekko.actor.typed.ActorRef;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.Set;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * A scheduler request to give a deployment the state of a snapshot. Internal: not part of the supported API.
  *
  * @param packed a {@link RestorePlan.Wanted} as compressed JSON
  */
-public record RestoreDeployment(byte[] packed, ActorRef<Scheduler.Decided> replyTo) implements SchedulerRequest, ClusterMessage {
+public record RestoreDeployment(byte[] packed, ActorRef<Scheduler.Decided> replyTo)
+        implements SchedulerRequest, ClusterMessage {
     public static RestoreDeployment of(RestorePlan.Wanted wanted, ActorRef<Scheduler.Decided> replyTo) {
         return new RestoreDeployment(CompressedVmList.of(List.of(wanted)), replyTo);
     }
@@ -25,7 +26,8 @@ public record RestoreDeployment(byte[] packed, ActorRef<Scheduler.Decided> reply
     /** The stored plan locks the VMs. A later restore replaces it, so that one which waits for a lost host is no dead end. */
     @Override
     public WishPlan plan(Picture picture, String id) {
-        RestorePlan.Wanted wanted = CompressedVmList.open(packed, RestorePlan.Wanted[].class).get(0);
+        RestorePlan.Wanted wanted =
+                CompressedVmList.open(packed, RestorePlan.Wanted[].class).get(0);
         RestorePlan plan = RestorePlan.of(picture, wanted);
         return new WishPlan(
                 picture.find(Kind.RESTORES, wanted.deployment()).isPresent() ? Set.of() : plan.existingVms(),

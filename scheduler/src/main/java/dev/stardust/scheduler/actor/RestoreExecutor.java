@@ -1,38 +1,37 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.placement.Decision;
+import dev.stardust.scheduler.placement.Demand;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DiskReplicas;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.RestoreEntry;
+import dev.stardust.vm.catalog.RestoreEntry.Phase;
+import dev.stardust.vm.catalog.VmEntry;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Catalog;
-import java.time.Duration;
-import java.util.function.Function;
 import java.util.concurrent.locks.LockSupport;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.scheduler.placement.Placer;
-import java.util.ArrayList;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.background.Background;
-import dev.stardust.scheduler.placement.Decision;
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.RestoreEntry;
-import dev.stardust.vm.catalog.DiskReplicas;
 import java.util.function.Consumer;
-import java.util.Optional;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.scheduler.placement.FailoverPlan;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.scheduler.placement.Demand;
-import dev.stardust.vm.catalog.Picture;
-
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.RestoreEntry.Phase;
+import java.util.function.Function;
 
 /**
  * Executes a {@link RestoreEntry} on the leader. No restored VM starts until all old ones have stopped, and all disks and volumes
@@ -42,7 +41,8 @@ final class RestoreExecutor {
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
     /** How long a living host may keep refusing. A dead host is awaited for as long as it takes. */
-    private static final RetryPolicy REFUSALS = RetryPolicy.everyMs(RETRY_DELAY.toMillis()).withinSeconds(90);
+    private static final RetryPolicy REFUSALS =
+            RetryPolicy.everyMs(RETRY_DELAY.toMillis()).withinSeconds(90);
 
     private final Catalog catalog;
     private final String deployment;
@@ -51,7 +51,8 @@ final class RestoreExecutor {
     private final Consumer<Scheduler.Progress> progress;
     private final RestoreSteps steps;
 
-    private RestoreExecutor(Catalog catalog, HostDesk hosts, String deployment, String id, Consumer<Scheduler.Progress> progress) {
+    private RestoreExecutor(
+            Catalog catalog, HostDesk hosts, String deployment, String id, Consumer<Scheduler.Progress> progress) {
         this.catalog = catalog;
         this.deployment = deployment;
         this.id = id;
@@ -78,7 +79,9 @@ final class RestoreExecutor {
     private void run() {
         try {
             List<String> failures = restore();
-            write("finishing a restore", picture -> new Change<>(List.of(), List.of(Kind.RESTORES.delete(deployment)), null));
+            write(
+                    "finishing a restore",
+                    picture -> new Change<>(List.of(), List.of(Kind.RESTORES.delete(deployment)), null));
             if (!failures.isEmpty()) {
                 throw new ClusterException(ErrorCode.REFUSED, String.join("\n", failures));
             }
@@ -113,8 +116,9 @@ final class RestoreExecutor {
                 current();
                 refusals = refusals == null ? REFUSALS.start() : refusals;
                 if (!refusals.failed()) {
-                    return List.of("cannot restore " + deployment + " from " + entry.snapshot() + ": " + Causes.text(e)
-                            + "\nIts VMs may be stopped, and only partly restored. Remove the cause, and restore or clone again");
+                    return List.of(
+                            "cannot restore " + deployment + " from " + entry.snapshot() + ": " + Causes.text(e)
+                                    + "\nIts VMs may be stopped, and only partly restored. Remove the cause, and restore or clone again");
                 }
                 report(entry, "trying again: " + Causes.text(e));
                 pause();
@@ -134,7 +138,10 @@ final class RestoreExecutor {
             if (target.isPresent()) {
                 write("moving VM " + vm, now -> relocation(picture, now, vm, target.get()));
             } else {
-                report(entry, "waiting for " + picture.hostName(host) + ", the host of VM " + vm + ". If it is lost, run 'stardust rm --force " + vm + "'");
+                report(
+                        entry,
+                        "waiting for " + picture.hostName(host) + ", the host of VM " + vm
+                                + ". If it is lost, run 'stardust rm --force " + vm + "'");
             }
             return true;
         }
@@ -145,8 +152,13 @@ final class RestoreExecutor {
         VmEntry vm = picture.vms().get(name);
         boolean movable = vm.spec().extras().folders().isEmpty()
                 && vm.spec().extras().volumes().stream()
-                        .allMatch(mount -> entry.volumes().containsKey(mount.name()) && picture.usersOf(mount.name()).size() == 1);
-        return movable && new Placer(HostView.of(picture)).place(Demand.of(picture, vm, vm.spec().needs()).starting(picture, vm.spec())) instanceof Decision.Placed placed
+                        .allMatch(mount -> entry.volumes().containsKey(mount.name())
+                                && picture.usersOf(mount.name()).size() == 1);
+        return movable
+                        && new Placer(HostView.of(picture))
+                                        .place(Demand.of(picture, vm, vm.spec().needs())
+                                                .starting(picture, vm.spec()))
+                                instanceof Decision.Placed placed
                 ? Optional.of(placed.hostId())
                 : Optional.empty();
     }
@@ -157,11 +169,17 @@ final class RestoreExecutor {
             return new Change<>(List.of(), List.of(), null);
         }
         VmEntry entry = now.vms().get(vm);
-        List<Op> then = new ArrayList<>(FailoverPlan.handOver(now, new FailoverPlan.Step(vm, from, target, entry, "its host died during a restore")));
+        List<Op> then = new ArrayList<>(FailoverPlan.handOver(
+                now, new FailoverPlan.Step(vm, from, target, entry, "its host died during a restore")));
         then.addAll(List.of(Kind.GUARDS.delete(vm), Kind.VMS.put(vm, entry)));
         then.addAll(DiskReplicas.deleteAll(now, vm));
         return new Change<>(
-                List.of(now.unchanged(Kind.ALIVE, from.host()), now.unchanged(Kind.VMS, vm), now.unchanged(Kind.PLACEMENTS, vm)), then, null);
+                List.of(
+                        now.unchanged(Kind.ALIVE, from.host()),
+                        now.unchanged(Kind.VMS, vm),
+                        now.unchanged(Kind.PLACEMENTS, vm)),
+                then,
+                null);
     }
 
     /** @param since the VMs must not have moved since this state */
@@ -208,15 +226,20 @@ final class RestoreExecutor {
     }
 
     private static Replaced handedOver(CompletionException failure) {
-        return failure.getCause() instanceof Replaced replaced ? replaced : new Replaced(new RolloutWriter.HandedOver(failure));
+        return failure.getCause() instanceof Replaced replaced
+                ? replaced
+                : new Replaced(new RolloutWriter.HandedOver(failure));
     }
 
     private Picture requireOwn(Picture picture) {
         if (catalog.leaderTerm().orElse(-1) != term) {
             throw new Replaced(new RolloutWriter.HandedOver(null));
         }
-        if (picture.find(Kind.RESTORES, deployment).filter(entry -> entry.id().equals(id)).isEmpty()) {
-            throw new Replaced(new ClusterException(ErrorCode.CONFLICT, "deployment " + deployment + " was removed or restored again meanwhile"));
+        if (picture.find(Kind.RESTORES, deployment)
+                .filter(entry -> entry.id().equals(id))
+                .isEmpty()) {
+            throw new Replaced(new ClusterException(
+                    ErrorCode.CONFLICT, "deployment " + deployment + " was removed or restored again meanwhile"));
         }
         return picture;
     }

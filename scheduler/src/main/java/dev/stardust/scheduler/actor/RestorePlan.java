@@ -1,38 +1,37 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.catalog.AddressSwap;
+import dev.stardust.vm.catalog.CloneEntry;
+import dev.stardust.vm.catalog.ClusterSubnet;
+import dev.stardust.vm.catalog.DeploymentEntry;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.vm.catalog.AddressSwap;
-import dev.stardust.vm.catalog.VmRevision;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.network.Subnet;
-import dev.stardust.vm.catalog.VolumeSnapshot;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Stream;
-import dev.stardust.vm.catalog.VolumeEntry;
-import java.util.stream.Collectors;
-import dev.stardust.vm.catalog.Revision;
-import java.util.NavigableMap;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.RestoreEntry;
-import java.util.Collections;
-import dev.stardust.vm.catalog.DeploymentStatus;
-import java.util.HashMap;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.Optional;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.Map;
-import java.util.Set;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.vm.catalog.CloneEntry;
-import dev.stardust.vm.catalog.DeploymentEntry;
-import dev.stardust.vm.catalog.ClusterSubnet;
-import java.util.ArrayList;
 import dev.stardust.vm.catalog.Picture;
-
-import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.RestoreEntry;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmRevision;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.network.Subnet;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Checks a restore or a clone of a deployment against quotas, capacity and names, and builds the transaction that begins it. Has no
@@ -91,28 +90,40 @@ public final class RestorePlan {
         return new RestorePlan(
                 picture,
                 wanted,
-                DeploymentPlan.of(picture.with(resized), wanted.deployment(), wanted.vms(), new DeployOptions(true, existing, true)));
+                DeploymentPlan.of(
+                        picture.with(resized),
+                        wanted.deployment(),
+                        wanted.vms(),
+                        new DeployOptions(true, existing, true)));
     }
 
     private static void requireOwnNames(Picture picture, Wanted wanted) {
         String deployment = wanted.deployment();
         boolean clones = wanted.cloned() != null;
         if (clones && picture.find(Kind.DEPLOYMENTS, deployment).isPresent()) {
-            throw conflict("deployment " + deployment + " already exists: choose another name, or remove it with 'stardust deployment rm --force " + deployment + "'");
+            throw conflict("deployment " + deployment
+                    + " already exists: choose another name, or remove it with 'stardust deployment rm --force "
+                    + deployment + "'");
         }
         for (VmEntry vm : wanted.vms()) {
             String name = vm.spec().name();
-            if (picture.find(Kind.VMS, name).filter(there -> !there.deployment().equals(deployment)).isPresent()) {
-                throw conflict("VM " + name + " already exists outside of deployment " + deployment + ": remove it first with 'stardust rm " + name + "'");
+            if (picture.find(Kind.VMS, name)
+                    .filter(there -> !there.deployment().equals(deployment))
+                    .isPresent()) {
+                throw conflict("VM " + name + " already exists outside of deployment " + deployment
+                        + ": remove it first with 'stardust rm " + name + "'");
             }
         }
         for (String volume : wanted.volumes().keySet()) {
             if (clones && picture.volumes().containsKey(volume)) {
-                throw conflict("the clone needs a new volume " + volume + ", which already exists: choose another name, or delete its data with 'stardust volume rm " + volume + "'");
+                throw conflict("the clone needs a new volume " + volume
+                        + ", which already exists: choose another name, or delete its data with 'stardust volume rm "
+                        + volume + "'");
             }
             for (String user : picture.usersOf(volume)) {
                 if (!picture.vms().get(user).deployment().equals(deployment)) {
-                    throw conflict("the restore would replace volume " + volume + ", which VM " + user + " also uses. Remove that VM first, or clone the snapshot instead");
+                    throw conflict("the restore would replace volume " + volume + ", which VM " + user
+                            + " also uses. Remove that VM first, or clone the snapshot instead");
                 }
             }
         }
@@ -148,7 +159,8 @@ public final class RestorePlan {
         String deployment = wanted.deployment();
         Change<Void> claims = plan.claims(picture);
         List<Compare> when = new ArrayList<>(claims.when());
-        Stream.of(Kind.DEPLOYMENTS, Kind.RESTORES, Kind.ROLLOUTS).forEach(kind -> when.add(picture.unchanged(kind, deployment)));
+        Stream.of(Kind.DEPLOYMENTS, Kind.RESTORES, Kind.ROLLOUTS)
+                .forEach(kind -> when.add(picture.unchanged(kind, deployment)));
         when.add(picture.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, wanted.snapshot()));
         List<Op> then = new ArrayList<>(claims.then());
         NavigableMap<Integer, Revision> history = Revision.all(picture, deployment);
@@ -160,7 +172,8 @@ public final class RestorePlan {
             when.addAll(List.of(picture.unchanged(Kind.VMS, vm), picture.unchanged(Kind.PLACEMENTS, vm)));
             then.addAll(List.of(Kind.GUARDS.delete(vm), Kind.PLACEMENTS.put(vm, step.place())));
             if (vms.contains(vm)) {
-                then.add(Kind.VMS.put(vm, step.entry().running(VmRevision.of(revision).changing(0, List.of("restore"), true))));
+                then.add(Kind.VMS.put(
+                        vm, step.entry().running(VmRevision.of(revision).changing(0, List.of("restore"), true))));
             }
             if (picture.failsOver(step.entry()) && (step.before() == null || picture.failsOver(step.before()))) {
                 fenced.add(vm);
@@ -179,14 +192,21 @@ public final class RestorePlan {
         if (wanted.file().overridesOrNone().cloned() != null) {
             CloneEntry cloned = Optional.ofNullable(wanted.cloned())
                     .or(() -> picture.find(Kind.CLONES, deployment))
-                    .orElseGet(() -> new CloneEntry(wanted.snapshot(), null, Set.of(), Set.of()));
+                    .orElseGet(() -> new CloneEntry(wanted.snapshot(), null, null, Set.of(), Set.of()));
             then.add(Kind.CLONES.put(deployment, cloned.creating(picture, wanted.vms())));
         } else {
             then.add(Kind.CLONES.delete(deployment));
         }
         then.add(Kind.RESTORES.put(
                 deployment,
-                new RestoreEntry(id, wanted.snapshot(), RestoreEntry.Phase.RESETTING, vms, wanted.started(), fenced, wanted.volumes())));
+                new RestoreEntry(
+                        id,
+                        wanted.snapshot(),
+                        RestoreEntry.Phase.RESETTING,
+                        vms,
+                        wanted.started(),
+                        fenced,
+                        wanted.volumes())));
         return new Change<>(when, then, null);
     }
 
@@ -195,7 +215,9 @@ public final class RestorePlan {
         VolumeEntry volume = restored(claimed.volumes().get(name), content);
         return picture.volumes().containsKey(name)
                 ? volume
-                : new VolumeEntry(volume.host(), volume.sizeMib(), content.content()).withMountable(volume.mountable() != null).withId(volume.id());
+                : new VolumeEntry(volume.host(), volume.sizeMib(), content.content())
+                        .withMountable(volume.mountable() != null)
+                        .withId(volume.id());
     }
 
     private Op addressSwap(Picture claimed) {

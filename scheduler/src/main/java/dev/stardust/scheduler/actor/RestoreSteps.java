@@ -1,52 +1,51 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Catalog;
-import java.time.Duration;
-import java.util.function.Function;
-import java.util.concurrent.locks.LockSupport;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.HostState;
-import java.util.List;
-import dev.stardust.scheduler.host.HostWatch;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.VolumeSnapshot;
-import java.util.Objects;
-import java.util.ArrayList;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Stream;
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.spec.Startup;
-import java.util.concurrent.CompletionStage;
-import dev.stardust.vm.catalog.RestoreEntry;
-import dev.stardust.vm.actor.ResetVm;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.spec.StartOrder;
-import java.util.function.Consumer;
-import dev.stardust.vm.actor.VmView;
-import java.util.Optional;
-import dev.stardust.vm.catalog.VmEntry;
-import java.util.concurrent.TimeUnit;
-import java.util.TreeMap;
-import java.util.Map;
-import dev.stardust.vm.actor.VolumeOrder;
-import java.util.Collection;
-import dev.stardust.scheduler.deploy.StartGate;
-import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.cluster.retry.Retry;
-import org.apache.pekko.actor.typed.ActorRef;
-import java.util.function.Supplier;
-import dev.stardust.scheduler.deploy.HealthGate;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.Causes;
-
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.deploy.HealthGate;
+import dev.stardust.scheduler.deploy.StartGate;
+import dev.stardust.scheduler.host.HostWatch;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.actor.ResetVm;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.RestoreEntry;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.spec.StartOrder;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.volume.HostTasks.Subject;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * The requests that a {@link RestoreExecutor} sends to the hosts. Each can be repeated. Blocks.
@@ -59,16 +58,24 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
 
     /** Whether a VM cannot be running, because its host is dead. */
     static boolean isKilled(Picture picture, RestoreEntry entry, String vm) {
-        return entry.fenced().contains(vm) && picture.hasKilled(picture.placed(vm).host(), vm);
+        return entry.fenced().contains(vm)
+                && picture.hasKilled(picture.placed(vm).host(), vm);
     }
 
     void resetAll(Picture picture, String deployment, RestoreEntry entry) {
         Collection<String> all = picture.index().vmsOf(deployment);
         each(all.stream().filter(vm -> !isKilled(picture, entry, vm)), vm -> stop(picture, vm));
         current.get();
-        each(entry.volumes().keySet().stream().filter(picture.volumes()::containsKey), volume -> replace(picture, volume, entry.volumes().get(volume)));
+        each(
+                entry.volumes().keySet().stream().filter(picture.volumes()::containsKey),
+                volume -> replace(picture, volume, entry.volumes().get(volume)));
         current.get();
-        each(all.stream().filter(entry.vms()::contains), vm -> reset(picture, vm, entry.started().contains(vm) ? StopCause.DEPLOYMENT_RESTORE : StopCause.AS_IN_SNAPSHOT));
+        each(
+                all.stream().filter(entry.vms()::contains),
+                vm -> reset(
+                        picture,
+                        vm,
+                        entry.started().contains(vm) ? StopCause.DEPLOYMENT_RESTORE : StopCause.AS_IN_SNAPSHOT));
     }
 
     private static void each(Stream<String> names, Function<String, CompletionStage<VmReply>> request) {
@@ -83,21 +90,33 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 .join();
     }
 
-    private CompletionStage<VmReply> ask(Picture picture, String vm, Function<ActorRef<VmReply>, HostActor.Command> message) {
+    private CompletionStage<VmReply> ask(
+            Picture picture, String vm, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placed(vm).host();
         return HostWatch.watching(
-                catalog, picture, host, new LongRequests(hosts, picture, host, Subject.ofVm(vm)).ask(TIMEOUT, "restoring VM " + vm, message));
+                catalog,
+                picture,
+                host,
+                new LongRequests(hosts, picture, host, Subject.ofVm(vm)).ask(TIMEOUT, "restoring VM " + vm, message));
     }
 
     /** A stop responds before a start in progress has ended, so the state is checked too. */
     private CompletionStage<VmReply> stop(Picture picture, String vm) {
-        return ask(picture, vm, replyTo -> new HostActor.Act(vm, HostActor.Verb.STOP, null, StopCause.DEPLOYMENT_RESTORE, replyTo))
+        return ask(
+                        picture,
+                        vm,
+                        replyTo ->
+                                new HostActor.Act(vm, HostActor.Verb.STOP, null, StopCause.DEPLOYMENT_RESTORE, replyTo))
                 .thenCompose(reply -> reply.code() == ErrorCode.NOT_FOUND
                         ? CompletableFuture.completedStage(VmReply.done(vm))
                         : hosts.look(picture.placed(vm).host(), vm)
-                                .thenApply(view -> view.filter(StartGate::isDown).isPresent()
-                                        ? VmReply.done(vm)
-                                        : VmReply.failed(vm, ErrorCode.CONFLICT, reply.ok() ? "it has not stopped yet" : reply.message())));
+                                .thenApply(
+                                        view -> view.filter(StartGate::isDown).isPresent()
+                                                ? VmReply.done(vm)
+                                                : VmReply.failed(
+                                                        vm,
+                                                        ErrorCode.CONFLICT,
+                                                        reply.ok() ? "it has not stopped yet" : reply.message())));
     }
 
     private CompletionStage<VmReply> replace(Picture picture, String volume, VolumeSnapshot content) {
@@ -107,17 +126,25 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                         picture.volumes().get(volume).host(),
                         Subject.ofVolume(volume),
                         "restoring volume " + volume,
-                        replyTo -> new VolumeOrder(VolumeOrder.Verb.REPLACE, volume, content.sizeMib(), content.content(), replyTo))
+                        replyTo -> new VolumeOrder(
+                                VolumeOrder.Verb.REPLACE, volume, content.sizeMib(), content.content(), replyTo))
                 .thenApply(VolumeOrder.Done::reply);
     }
 
     private CompletionStage<VmReply> reset(Picture picture, String vm, StopCause cause) {
         ResolvedSpec spec = picture.vms().get(vm).spec();
-        Supplier<CompletionStage<VmReply>> reset = () -> ask(picture, vm, replyTo -> new ResetVm(vm, spec, cause, replyTo));
-        return reset.get().thenCompose(reply -> reply.code() != ErrorCode.NOT_FOUND
-                ? CompletableFuture.completedStage(reply)
-                : ask(picture, vm, replyTo -> new HostActor.StartVm(vm, spec, picture.placed(vm).epoch(), cause, replyTo))
-                        .thenCompose(added -> added.ok() ? reset.get() : CompletableFuture.completedStage(added)));
+        Supplier<CompletionStage<VmReply>> reset =
+                () -> ask(picture, vm, replyTo -> new ResetVm(vm, spec, cause, replyTo));
+        return reset.get()
+                .thenCompose(reply -> reply.code() != ErrorCode.NOT_FOUND
+                        ? CompletableFuture.completedStage(reply)
+                        : ask(
+                                        picture,
+                                        vm,
+                                        replyTo -> new HostActor.StartVm(
+                                                vm, spec, picture.placed(vm).epoch(), cause, replyTo))
+                                .thenCompose(
+                                        added -> added.ok() ? reset.get() : CompletableFuture.completedStage(added)));
     }
 
     /**
@@ -126,7 +153,10 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
      */
     Optional<List<String>> startAll(RestoreEntry entry) {
         Picture picture = current.get();
-        List<VmEntry> vms = entry.started().stream().map(picture.vms()::get).filter(Objects::nonNull).toList();
+        List<VmEntry> vms = entry.started().stream()
+                .map(picture.vms()::get)
+                .filter(Objects::nonNull)
+                .toList();
         StartOrder order = new StartOrder(vms.stream().map(VmEntry::ruled));
         Map<String, CompletableFuture<VmReply>> starts = new TreeMap<>();
         Consumer<VmEntry> start = vm -> starts.computeIfAbsent(vm.spec().name(), this::start);
@@ -136,13 +166,18 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
             stage.forEach(start);
             for (VmEntry vm : stage) {
                 String name = vm.spec().name();
-                boolean awaited = starts.size() < vms.size() && order.awaited(vm.ruled()).filter(Startup.Condition.HEALTHY::equals).isPresent();
-                Optional<VmReply> result = await(entry, vm.spec(), starts.get(name).join(), awaited);
+                boolean awaited = starts.size() < vms.size()
+                        && order.awaited(vm.ruled())
+                                .filter(Startup.Condition.HEALTHY::equals)
+                                .isPresent();
+                Optional<VmReply> result =
+                        await(entry, vm.spec(), starts.get(name).join(), awaited);
                 if (result.isEmpty()) {
                     return Optional.empty();
                 }
                 if (!result.get().ok()) {
-                    failures.add("VM " + name + " was restored, but does not run: " + result.get().message());
+                    failures.add("VM " + name + " was restored, but does not run: "
+                            + result.get().message());
                 }
             }
         }
@@ -154,9 +189,10 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
         Picture picture = current.get();
         return CompletableFuture.completedFuture(vm)
                 .thenCompose(name -> hosts.look(picture.placed(vm).host(), vm))
-                .thenCompose(view -> view.filter(seen -> !StartGate.isDown(seen)).isPresent()
-                        ? CompletableFuture.completedStage(VmReply.done(vm))
-                        : ask(picture, vm, replyTo -> new HostActor.Act(vm, HostActor.Verb.START, replyTo)))
+                .thenCompose(
+                        view -> view.filter(seen -> !StartGate.isDown(seen)).isPresent()
+                                ? CompletableFuture.completedStage(VmReply.done(vm))
+                                : ask(picture, vm, replyTo -> new HostActor.Act(vm, HostActor.Verb.START, replyTo)))
                 .exceptionally(failure -> VmReply.failed(vm, ErrorCode.TIMEOUT, Causes.text(failure)));
     }
 
@@ -176,7 +212,8 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 return Optional.empty();
             }
             if (!failsOver && picture.stateOf(host) == HostState.DEAD) {
-                return Optional.of(VmReply.failed(vm, ErrorCode.REFUSED, "its host " + picture.hostName(host) + " has died"));
+                return Optional.of(
+                        VmReply.failed(vm, ErrorCode.REFUSED, "its host " + picture.hostName(host) + " has died"));
             }
             if (reply.ok()) {
                 VmView view = hosts.look(host, vm).toCompletableFuture().join().orElse(null);

@@ -1,8 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.RestoreEntry;
-import dev.stardust.scheduler.snapshot.DeploymentSchedules;
-
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
@@ -12,15 +9,18 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.scheduler.deploy.IdleClones;
 import dev.stardust.scheduler.deploy.ScheduledJobs;
 import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.move.DrainController;
 import dev.stardust.scheduler.move.MoveExecutor;
+import dev.stardust.scheduler.snapshot.DeploymentSchedules;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
@@ -175,7 +175,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
     private final ScheduledJobs jobs;
- private final DeploymentSchedules deploymentSchedules = new DeploymentSchedules();
+    private final IdleClones idleClones;
+    private final DeploymentSchedules deploymentSchedules = new DeploymentSchedules();
     private final MoveExecutor moves;
     private final DrainController drains;
     private final Rebalancer rebalancer;
@@ -213,6 +214,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
         jobs = new ScheduledJobs(catalog, this.hosts, events, Instant::now);
+        idleClones = new IdleClones(catalog, this.hosts);
         MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem(), events, resize);
         moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
         drains = new DrainController(catalog, this.hosts, moves);
@@ -337,8 +339,10 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** A stored rollout or restore locks its VMs even before this leader has resumed it. */
     private static boolean isRollingOut(Picture picture, String vm) {
         return picture.find(Kind.VMS, vm)
-                .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
-                .filter(RolloutEntry::active).isPresent() || RestoreEntry.of(picture, vm).isPresent();
+                        .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
+                        .filter(RolloutEntry::active)
+                        .isPresent()
+                || RestoreEntry.of(picture, vm).isPresent();
     }
 
     private Behavior<Command> onResumeRollouts(ResumeRollouts m) {
@@ -359,7 +363,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             Picture picture = catalog.now();
             picture.all(Kind.RESTORES).forEach((deployment, restore) -> {
                 if (!busy.containsKey(restore.id())) {
-                    queue.add(new ResumeRestore(deployment, restore.id(), getContext().getSystem().ignoreRef()));
+                    queue.add(new ResumeRestore(
+                            deployment, restore.id(), getContext().getSystem().ignoreRef()));
                 }
             });
             if (LargeRollout.withLeftovers(picture).isPresent()) {
@@ -397,6 +402,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             try {
                 moves.resumeAbandoned();
                 rebalancer.tick();
+                idleClones.tick(vm -> busy.values().stream().anyMatch(locked -> locked.contains(vm))
+                        || isRollingOut(catalog.now(), vm));
             } catch (IllegalArgumentException e) {
                 getContext().getLog().debug("cannot read the pending moves", e);
             }
@@ -431,8 +438,10 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         if (catalog.leaderTerm().isPresent()) {
             snapshots.tick();
             jobs.tick();
-            deploymentSchedules.due(catalog.now(), Instant.now())
-                    .forEach(request -> onRequest(new SnapshotDeployment(request, getContext().getSystem().ignoreRef())));
+            deploymentSchedules
+                    .due(catalog.now(), Instant.now())
+                    .forEach(request -> onRequest(new SnapshotDeployment(
+                            request, getContext().getSystem().ignoreRef())));
         }
         if (decides()) {
             getContext()

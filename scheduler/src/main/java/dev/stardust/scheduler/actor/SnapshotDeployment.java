@@ -1,25 +1,24 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import org.slf4j.LoggerFactory;
-import dev.stardust.vm.catalog.Catalog;
-import java.time.Instant;
-import java.util.Set;
-import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import org.slf4j.Logger;
-import org.apache.pekko.actor.typed.ActorRef;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.scheduler.snapshot.DeploymentSchedules;
-import dev.stardust.vm.catalog.Picture;
-
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.scheduler.snapshot.DeploymentSchedules;
+import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A scheduler request to snapshot a whole deployment. Its VMs can be neither moved nor deployed meanwhile. Internal: not part of the supported API. */
 public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef<Scheduler.Decided> replyTo)
@@ -37,7 +36,8 @@ public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef
                                         now -> new DeploymentSnapshotter(catalog, hosts, now, request).take(),
                                         Background.shared().executor("snapshot-" + request.deployment())))
                         .exceptionally(failure -> {
-                            String why = "cannot snapshot deployment " + request.deployment() + ": " + Causes.text(failure);
+                            String why =
+                                    "cannot snapshot deployment " + request.deployment() + ": " + Causes.text(failure);
                             LOG.warn("{}", why);
                             throw new ClusterException(ErrorCode.REFUSED, why);
                         })

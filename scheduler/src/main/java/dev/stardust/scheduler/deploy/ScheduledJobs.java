@@ -50,9 +50,10 @@ public final class ScheduledJobs {
                             vm.ruled().schedule() != null && !vm.deployment().isEmpty())
                     .map(VmEntry::deployment)
                     .distinct()
-// A clone has the credentials of its original.
-.filter(deployment -> now.find(Kind.CLONES, deployment).isEmpty() && now.find(Kind.RESTORES, deployment).isEmpty())
-.filter(deployment ->
+                    // A clone has the credentials of its original.
+                    .filter(deployment -> now.find(Kind.CLONES, deployment).isEmpty()
+                            && now.find(Kind.RESTORES, deployment).isEmpty())
+                    .filter(deployment ->
                             !DueJobs.claim(now, deployment, clock.get()).then().isEmpty() && claiming.add(deployment))
                     .forEach(this::claim);
         } catch (ClusterException e) {

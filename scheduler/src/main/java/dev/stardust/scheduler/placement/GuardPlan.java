@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.RestoreEntry;
-
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -11,6 +9,7 @@ import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.worker.WorkerUse;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +43,8 @@ public final class GuardPlan {
                     continue;
                 }
                 // A VM without a worker keeps its guard as it is, because the kind of its next worker is not known yet.
-                boolean guarded = view.toRun() && !RestoreEntry.isResetting(picture, vm)
+                boolean guarded = view.toRun()
+                        && !RestoreEntry.isResetting(picture, vm)
                         && picture.find(Kind.VMS, vm)
                                 .filter(entry ->
                                         entry.ruled().schedule() == null) // An interrupted run is not repeated.

@@ -1,16 +1,16 @@
 package dev.stardust.scheduler.snapshot;
 
-import java.util.HashMap;
-import dev.stardust.vm.catalog.Kind;
-import java.util.UUID;
-import java.time.Instant;
-import java.util.Map;
-import java.time.Duration;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
-import java.util.List;
-import java.util.stream.Stream;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * Decides which deployments are due for a scheduled snapshot, and which of their snapshots have expired. The existing snapshots
@@ -22,7 +22,7 @@ public final class DeploymentSchedules {
 
     private static final Duration CLONE_SNAPSHOT_LIFE = Duration.ofHours(1);
 
-private final Map<String, Instant> notBefore = new HashMap<>();
+    private final Map<String, Instant> notBefore = new HashMap<>();
 
     /** Returns the snapshots to take now. */
     public List<DeploymentSnapshotter.Request> due(Picture picture, Instant now) {
@@ -30,10 +30,19 @@ private final Map<String, Instant> notBefore = new HashMap<>();
         List<DeploymentSnapshotter.Request> due = new ArrayList<>();
         picture.all(Kind.SNAPSHOT_SCHEDULES).forEach((deployment, schedule) -> {
             boolean recent = newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE)
-                    .anyMatch(each -> Instant.parse(each.getValue().made()).plusSeconds(schedule.everyS()).isAfter(now));
-            if (!recent && notBefore.putIfAbsent(deployment, now.plusSeconds(Math.min(RETRY_S, schedule.everyS()))) == null) {
+                    .anyMatch(each -> Instant.parse(each.getValue().made())
+                            .plusSeconds(schedule.everyS())
+                            .isAfter(now));
+            if (!recent
+                    && notBefore.putIfAbsent(deployment, now.plusSeconds(Math.min(RETRY_S, schedule.everyS())))
+                            == null) {
                 due.add(new DeploymentSnapshotter.Request(
-                        UUID.randomUUID().toString(), deployment, schedule.memory(), null, DeploymentSnapshot.Origin.SCHEDULE, List.of()));
+                        UUID.randomUUID().toString(),
+                        deployment,
+                        schedule.memory(),
+                        null,
+                        DeploymentSnapshot.Origin.SCHEDULE,
+                        List.of()));
             }
         });
         return due;
@@ -42,15 +51,20 @@ private final Map<String, Instant> notBefore = new HashMap<>();
     /** Returns the scheduled snapshots beyond the number to keep, and the earlier ones that were taken only for a clone. */
     public static List<String> expired(Picture picture, String deployment, Instant now) {
         return Stream.concat(
-                picture.find(Kind.SNAPSHOT_SCHEDULES, deployment).stream()
-                        .flatMap(schedule -> newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE).skip(schedule.keep())),
-                newestFirst(picture, deployment, DeploymentSnapshot.Origin.CLONE)
-                        .filter(each -> Instant.parse(each.getValue().made()).plus(CLONE_SNAPSHOT_LIFE).isBefore(now)))
+                        picture.find(Kind.SNAPSHOT_SCHEDULES, deployment).stream()
+                                .flatMap(
+                                        schedule -> newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE)
+                                                .skip(schedule.keep())),
+                        newestFirst(picture, deployment, DeploymentSnapshot.Origin.CLONE)
+                                .filter(each -> Instant.parse(each.getValue().made())
+                                        .plus(CLONE_SNAPSHOT_LIFE)
+                                        .isBefore(now)))
                 .map(each -> DeploymentSnapshot.name(deployment, each.getKey()))
                 .toList();
     }
 
-    private static Stream<Map.Entry<Integer, DeploymentSnapshot>> newestFirst(Picture picture, String deployment, DeploymentSnapshot.Origin origin) {
+    private static Stream<Map.Entry<Integer, DeploymentSnapshot>> newestFirst(
+            Picture picture, String deployment, DeploymentSnapshot.Origin origin) {
         return DeploymentSnapshot.all(picture, deployment).descendingMap().entrySet().stream()
                 .filter(each -> each.getValue().origin() == origin);
     }

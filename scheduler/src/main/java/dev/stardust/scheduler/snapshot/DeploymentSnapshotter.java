@@ -1,51 +1,50 @@
 package dev.stardust.scheduler.snapshot;
 
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.actor.GcRequest;
-import dev.stardust.vm.actor.BaseSaver;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.StoredState;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.SpecChange;
-import dev.stardust.vm.catalog.NetworkMember;
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import java.util.function.Function;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.VolumeSnapshot;
-import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.catalog.VmPolicy;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.cluster.retry.RetryPolicy;
-import java.util.NavigableMap;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.deploy.StartGate;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SaveRestrictions;
-import java.util.TreeSet;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.catalog.VmEntry;
-import java.util.TreeMap;
+import dev.stardust.vm.catalog.VmPolicy;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Instant;
-import java.util.Map;
-import dev.stardust.vm.actor.VolumeOrder;
-import java.util.function.Predicate;
-import dev.stardust.scheduler.deploy.StartGate;
-import java.util.Set;
-import dev.stardust.cluster.registry.Compare;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.vm.catalog.Picture;
-
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.volume.HostTasks.Subject;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Takes one snapshot of a whole deployment, on the leader. Stopped VMs and the volumes that no running VM writes to are saved
@@ -61,7 +60,13 @@ public final class DeploymentSnapshotter {
      * @param id identifies the request, and its barrier
      * @param volumes further volumes to include, if they exist
      */
-    public record Request(String id, String deployment, boolean memory, String message, DeploymentSnapshot.Origin origin, List<String> volumes) {}
+    public record Request(
+            String id,
+            String deployment,
+            boolean memory,
+            String message,
+            DeploymentSnapshot.Origin origin,
+            List<String> volumes) {}
 
     private final Catalog catalog;
     private final HostDesk hosts;
@@ -90,7 +95,8 @@ public final class DeploymentSnapshotter {
         if (last == null || last.getValue().packed() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "deployment " + deployment + " has no stored file: run 'stardust deploy FILE' once more, with a file of at most 40 KiB when compressed");
+                    "deployment " + deployment
+                            + " has no stored file: run 'stardust deploy FILE' once more, with a file of at most 40 KiB when compressed");
         }
         List<String> vms = picture.index().vmsOf(deployment).stream()
                 .filter(last.getValue().vmNames())
@@ -99,13 +105,14 @@ public final class DeploymentSnapshotter {
         if (vms.isEmpty() || vms.size() > DeploymentSnapshot.MAX_VMS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "deployment " + deployment + " has " + vms.size() + " VMs, but a snapshot holds 1 to " + DeploymentSnapshot.MAX_VMS
-                            + ". Save single VMs with 'stardust snapshot create'");
+                    "deployment " + deployment + " has " + vms.size() + " VMs, but a snapshot holds 1 to "
+                            + DeploymentSnapshot.MAX_VMS + ". Save single VMs with 'stardust snapshot create'");
         }
         for (String vm : vms) {
             picture.requireAlive(vm);
             if (picture.goingTo(vm).isPresent()) {
-                throw new ClusterException(ErrorCode.CONFLICT, "VM " + vm + " is being migrated: try again when that has finished");
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "VM " + vm + " is being migrated: try again when that has finished");
             }
         }
         return vms;
@@ -117,7 +124,8 @@ public final class DeploymentSnapshotter {
         saveUnusedVolumes();
         collect(start(vm -> !isActive(vm), vm -> isDown(vm) ? Keeping.ownDisks() : new Keeping(false, true, 0)));
         vms.stream()
-                .map(vm -> GcRequest.beforeSave(GcPolicy.SNAPSHOT, hosts, asked, vm, savesMemory(vm)).toCompletableFuture())
+                .map(vm -> GcRequest.beforeSave(GcPolicy.SNAPSHOT, hosts, asked, vm, savesMemory(vm))
+                        .toCompletableFuture())
                 .toList()
                 .forEach(CompletableFuture::join);
         Map<String, CompletableFuture<BaseSaver.Saved>> running = start(
@@ -126,8 +134,13 @@ public final class DeploymentSnapshotter {
         long barrierMs = new SnapshotCapture(asked, hosts, request.id(), running).run();
         vms.stream().filter(vm -> !isActive(vm)).forEach(this::requireUntouched);
         collect(running);
-        long captureMs = saved.values().stream().mapToLong(vm -> vm.pausedUs() / 1000).max().orElse(0);
-        return desk.register("recording a snapshot of " + request.deployment(), picture -> record(picture, barrierMs + captureMs))
+        long captureMs = saved.values().stream()
+                .mapToLong(vm -> vm.pausedUs() / 1000)
+                .max()
+                .orElse(0);
+        return desk.register(
+                        "recording a snapshot of " + request.deployment(),
+                        picture -> record(picture, barrierMs + captureMs))
                 .toCompletableFuture()
                 .join();
     }
@@ -136,7 +149,8 @@ public final class DeploymentSnapshotter {
         return hosts.look(asked.placed(vm).host(), vm)
                 .toCompletableFuture()
                 .join()
-                .orElseThrow(() -> SnapshotCapture.failure(vm, "its host does not report it: see 'stardust explain " + vm + "'"));
+                .orElseThrow(() ->
+                        SnapshotCapture.failure(vm, "its host does not report it: see 'stardust explain " + vm + "'"));
     }
 
     private VmView settledView(String vm) {
@@ -188,7 +202,8 @@ public final class DeploymentSnapshotter {
                                     volume.host(),
                                     Subject.ofVolume(name),
                                     "saving volume " + name,
-                                    replyTo -> new VolumeOrder(VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.origin(), replyTo)))
+                                    replyTo -> new VolumeOrder(
+                                            VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.origin(), replyTo)))
                     .toCompletableFuture()
                     .join();
             done.reply().orThrow();
@@ -201,13 +216,15 @@ public final class DeploymentSnapshotter {
         volumes.put(name, VolumeSnapshot.now(content, volume.sizeMib()).withMountable(volume.mountable() != null));
     }
 
-    private Map<String, CompletableFuture<BaseSaver.Saved>> start(Predicate<String> selected, Function<String, Keeping> options) {
+    private Map<String, CompletableFuture<BaseSaver.Saved>> start(
+            Predicate<String> selected, Function<String, Keeping> options) {
         Map<String, CompletableFuture<BaseSaver.Saved>> saves = new TreeMap<>();
         vms.stream()
                 .filter(selected)
                 .forEach(vm -> saves.put(
                         vm,
-                        CompletableFuture.completedFuture(options.apply(vm)).thenCompose(how -> desk.keep(asked, vm, how))));
+                        CompletableFuture.completedFuture(options.apply(vm))
+                                .thenCompose(how -> desk.keep(asked, vm, how))));
         return saves;
     }
 
@@ -239,15 +256,33 @@ public final class DeploymentSnapshotter {
             if (!SnapshotAncestry.wasReplaced(asked, picture, vm)) {
                 then.add(Kind.VMS.put(vm, entry.at(own)));
             }
-            when.addAll(List.of(picture.unchanged(Kind.SNAPSHOTS, own), picture.unchanged(Kind.BASES, own), picture.unchanged(Kind.VMS, vm)));
+            when.addAll(List.of(
+                    picture.unchanged(Kind.SNAPSHOTS, own),
+                    picture.unchanged(Kind.BASES, own),
+                    picture.unchanged(Kind.VMS, vm)));
             members.add(new DeploymentSnapshot.Member(
-                    vm, own, !isDown(vm), NetworkMember.find(asked, vm).map(NetworkMember::guestAddressText).orElse(null), entry.host()));
+                    vm,
+                    own,
+                    !isDown(vm),
+                    NetworkMember.find(asked, vm)
+                            .map(NetworkMember::guestAddressText)
+                            .orElse(null),
+                    entry.host()));
         }
         Map.Entry<Integer, Revision> file = Revision.all(asked, deployment).lastEntry();
         then.add(Kind.SNAPSHOT_FILES.put(name, file.getValue()));
         then.add(Kind.DEPLOYMENT_SNAPSHOTS.put(
                 name,
-                new DeploymentSnapshot(request.id(), made, request.message(), request.origin(), file.getKey(), members, volumes, notes(), pausedMs)));
+                new DeploymentSnapshot(
+                        request.id(),
+                        made,
+                        request.message(),
+                        request.origin(),
+                        file.getKey(),
+                        members,
+                        volumes,
+                        notes(),
+                        pausedMs)));
         return new Change<>(when, then, name);
     }
 
@@ -255,9 +290,16 @@ public final class DeploymentSnapshotter {
         VmEntry entry = asked.vms().get(vm);
         BaseSaver.Saved state = saved.get(vm);
         ResolvedSpec spec = isDown(vm)
-                ? SnapshotDesk.sized(asked, state.spec().withVolumes(entry.spec().extras().volumes().stream()
-                        .map(mount -> mount.readOnly() ? mount : mount.asWanted().now(volumes.get(mount.name()).content()))
-                        .toList()))
+                ? SnapshotDesk.sized(
+                        asked,
+                        state.spec()
+                                .withVolumes(entry.spec().extras().volumes().stream()
+                                        .map(mount -> mount.readOnly()
+                                                ? mount
+                                                : mount.asWanted()
+                                                        .now(volumes.get(mount.name())
+                                                                .content()))
+                                        .toList()))
                 : state.spec();
         StoredState.requireReadable(spec.state(), picture);
         return SnapshotEntry.builder()
@@ -278,7 +320,8 @@ public final class DeploymentSnapshotter {
         for (String vm : vms) {
             spec(vm).extras().folders().stream()
                     .findFirst()
-                    .ifPresent(mount -> notes.add("the host directories of " + vm + ", such as " + mount.folder() + ", are not included"));
+                    .ifPresent(mount -> notes.add(
+                            "the host directories of " + vm + ", such as " + mount.folder() + ", are not included"));
             if (request.memory() && !isDown(vm) && !savesMemory(vm)) {
                 notes.add("the memory of " + vm + " is not included, so it boots from its disks");
             }

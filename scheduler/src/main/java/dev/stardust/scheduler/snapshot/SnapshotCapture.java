@@ -1,23 +1,22 @@
 package dev.stardust.scheduler.snapshot;
 
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.actor.VmReply;
-import java.util.concurrent.CompletionException;
-import dev.stardust.vm.actor.BaseSaver;
-import java.util.concurrent.TimeUnit;
-import java.util.TreeMap;
-import java.util.Map;
-import java.time.Duration;
-import java.util.concurrent.locks.LockSupport;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.actor.BarrierRequest;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.protocol.Causes;
-
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.BarrierRequest;
 import dev.stardust.vm.actor.BarrierRequest.Step;
+import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /** Captures running VMs at one point in time: all are paused before any is captured and resumed. Blocks. */
 final class SnapshotCapture {
@@ -30,7 +29,8 @@ final class SnapshotCapture {
     private final Map<String, CompletableFuture<BaseSaver.Saved>> saves;
 
     /** @param saves the requests that wait at the barrier, by VM */
-    SnapshotCapture(Picture picture, HostDesk hosts, String barrier, Map<String, CompletableFuture<BaseSaver.Saved>> saves) {
+    SnapshotCapture(
+            Picture picture, HostDesk hosts, String barrier, Map<String, CompletableFuture<BaseSaver.Saved>> saves) {
         this.picture = picture;
         this.hosts = hosts;
         this.barrier = barrier;
@@ -49,7 +49,10 @@ final class SnapshotCapture {
             return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);
         } finally {
             if (!passed) {
-                saves.keySet().stream().map(vm -> send(vm, Step.CANCEL)).toList().forEach(CompletableFuture::join);
+                saves.keySet().stream()
+                        .map(vm -> send(vm, Step.CANCEL))
+                        .toList()
+                        .forEach(CompletableFuture::join);
             }
         }
     }
@@ -86,7 +89,11 @@ final class SnapshotCapture {
     }
 
     private CompletableFuture<VmReply> send(String vm, Step step) {
-        return hosts.tell(picture.placed(vm).host(), vm, STEP_TIMEOUT, replyTo -> new BarrierRequest(barrier, vm, step, replyTo))
+        return hosts.tell(
+                        picture.placed(vm).host(),
+                        vm,
+                        STEP_TIMEOUT,
+                        replyTo -> new BarrierRequest(barrier, vm, step, replyTo))
                 .toCompletableFuture();
     }
 

@@ -247,7 +247,8 @@ public final class SnapshotDesk {
 
     /** Asks the VM's host to save the VM's current state. The result is not yet recorded in the cluster state. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
-        if (how.savesState() && how.barrier() == null) { picture.find(Kind.VMS, vm).ifPresent(entry -> SaveRestrictions.requireSavableMemory(entry.spec()));
+        if (how.savesState() && how.barrier() == null) {
+            picture.find(Kind.VMS, vm).ifPresent(entry -> SaveRestrictions.requireSavableMemory(entry.spec()));
         }
         return keepToPack(picture, vm, how);
     }
@@ -457,7 +458,8 @@ public final class SnapshotDesk {
      * Returns the VM's name with a number above those of its existing snapshots, so that the name of a removed older
      * snapshot is not reused.
      */
-    static String next(Picture picture, String vm) { Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
+    static String next(Picture picture, String vm) {
+        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
         long number = 0;
         for (String name : all.keySet()) {
             String end = name.substring(name.lastIndexOf('-') + 1);
@@ -489,7 +491,8 @@ public final class SnapshotDesk {
 
     /** Removes the snapshot of a deployment. Internal: not part of the supported API. */
     public CompletionStage<String> removeWhole(String name, boolean force) {
-        return catalog.change("removing snapshot " + name, picture -> SnapshotRetention.removeWhole(picture, name, force));
+        return catalog.change(
+                "removing snapshot " + name, picture -> SnapshotRetention.removeWhole(picture, name, force));
     }
 
     /** Protects a snapshot from removal, or ends that protection. */

@@ -1,13 +1,12 @@
 package dev.stardust.scheduler.snapshot;
 
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -60,7 +59,8 @@ final class SnapshotRetention {
         }
         Optional<String> whole = asMember ? Optional.empty() : DeploymentSnapshot.containing(picture, name);
         if (whole.isPresent()) {
-            return Optional.of("it is part of " + whole.get() + ". Run 'stardust deployment rm " + whole.get() + "' instead");
+            return Optional.of(
+                    "it is part of " + whole.get() + ". Run 'stardust deployment rm " + whole.get() + "' instead");
         }
         if (!force && FailoverPlan.snapshotOf(picture, vm).equals(Optional.of(name))) {
             return Optional.of("VM " + vm + " restarts from it if its host dies. Run 'stardust snapshot create " + vm
@@ -77,8 +77,10 @@ final class SnapshotRetention {
     /** Removes the snapshot of a deployment, with those of its VMs. */
     static Change<String> removeWhole(Picture picture, String name, boolean force) {
         List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, name)));
-        List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENT_SNAPSHOTS.delete(name), Kind.SNAPSHOT_FILES.delete(name)));
-        for (DeploymentSnapshot.Member member : DeploymentSnapshot.require(picture, name).vms()) {
+        List<Op> then =
+                new ArrayList<>(List.of(Kind.DEPLOYMENT_SNAPSHOTS.delete(name), Kind.SNAPSHOT_FILES.delete(name)));
+        for (DeploymentSnapshot.Member member :
+                DeploymentSnapshot.require(picture, name).vms()) {
             if (picture.find(Kind.SNAPSHOTS, member.snapshot()).isPresent()) {
                 Change<String> one = remove(picture, member.snapshot(), force, true);
                 when.addAll(one.when());

@@ -1,7 +1,7 @@
 package dev.stardust.vm.actor;
 
-import org.apache.pekko.actor.typed.ActorRef;
 import dev.stardust.cluster.protocol.ClusterMessage;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * Advances one VM of a snapshot of several VMs. No VM is captured until all are paused, so none can have received a message

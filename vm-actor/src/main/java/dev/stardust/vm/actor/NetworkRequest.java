@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -20,7 +21,9 @@ public record NetworkRequest(Verb verb, String vm, int timeoutS, ActorRef<Respon
         /** Takes the VM out of service until it restarts, and responds when its clients have disconnected. */
         DRAIN,
         /** Sends full-size packets to all other hosts. Takes up to ten seconds. */
-        PROBE
+        PROBE,
+        /** Reports the packets that have reached a VM of a clone from outside the clone. */
+        COUNT_REQUESTS
     }
 
     /**
@@ -28,7 +31,16 @@ public record NetworkRequest(Verb verb, String vm, int timeoutS, ActorRef<Respon
      *
      * @param problems what failed, each with its remedy; empty on success
      */
-    public record Response(long refusedPackets, long refusedNames, List<String> problems) implements ClusterMessage {
+    public record Response(
+            long refusedPackets,
+            long refusedNames,
+            List<String> problems,
+            @JsonInclude(JsonInclude.Include.NON_DEFAULT) long outsidePackets)
+            implements ClusterMessage {
+        public Response(long refusedPackets, long refusedNames, List<String> problems) {
+            this(refusedPackets, refusedNames, problems, 0);
+        }
+
         public Response {
             problems = List.copyOf(problems);
         }

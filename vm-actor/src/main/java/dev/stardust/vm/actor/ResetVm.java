@@ -1,8 +1,8 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import org.apache.pekko.actor.typed.ActorRef;
-import dev.stardust.cluster.protocol.ClusterMessage;
 
 /**
  * Gives a stopped VM another spec, and discards what it wrote to its own disks. It stays stopped, and its next start resumes the

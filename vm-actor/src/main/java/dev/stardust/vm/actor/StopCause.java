@@ -22,10 +22,12 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause SCHEDULED = new StopCause(Kind.UNWANTED, "it waits for its schedule");
 
     /** Internal: not part of the supported API. */
-    public static final StopCause DEPLOYMENT_RESTORE = new StopCause(Kind.UNWANTED, "its deployment is being restored from a snapshot");
+    public static final StopCause DEPLOYMENT_RESTORE =
+            new StopCause(Kind.UNWANTED, "its deployment is being restored from a snapshot");
 
     /** Internal: not part of the supported API. */
-    public static final StopCause AS_IN_SNAPSHOT = new StopCause(Kind.UNWANTED, "it was not running when its deployment's snapshot was taken");
+    public static final StopCause AS_IN_SNAPSHOT =
+            new StopCause(Kind.UNWANTED, "it was not running when its deployment's snapshot was taken");
 
     /** A stop because the host reboots or powers off. */
     public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");

@@ -2,8 +2,8 @@ package dev.stardust.vm.catalog;
 
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.TreeMap;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * How the guests of one deployment see the cluster network, under the cluster state key {@code address-swaps/NAME}. A guest that resumes saved memory keeps the addresses that it knows,

@@ -1,13 +1,13 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.Map;
-import java.util.List;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.NavigableMap;
 
 /**
  * A snapshot of a whole deployment, under the cluster state key {@code deployment-snapshots/NAME@NUMBER}. Its file is in {@link

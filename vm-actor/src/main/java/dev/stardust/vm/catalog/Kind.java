@@ -83,7 +83,8 @@ public final class Kind<T> {
     public static final Kind<ScheduleEntry> SCHEDULES = json("schedules/", ScheduleEntry.class);
 
     /** Internal: not part of the supported API. */
-    public static final Kind<DeploymentSnapshot> DEPLOYMENT_SNAPSHOTS = json("deployment-snapshots/", DeploymentSnapshot.class);
+    public static final Kind<DeploymentSnapshot> DEPLOYMENT_SNAPSHOTS =
+            json("deployment-snapshots/", DeploymentSnapshot.class);
 
     /** The file of each deployment snapshot. Internal: not part of the supported API. */
     public static final Kind<Revision> SNAPSHOT_FILES = json("snapshot-files/", Revision.class);
@@ -154,8 +155,8 @@ public final class Kind<T> {
     public static final Kind<AddressEntry> ADDRESSES = json("addresses/", AddressEntry.class);
     public static final Kind<RouterEntry> ROUTERS = json("routers/", RouterEntry.class);
 
-/** Internal: not part of the supported API. */
-public static final Kind<AddressSwap> ADDRESS_SWAPS = json("address-swaps/", AddressSwap.class);
+    /** Internal: not part of the supported API. */
+    public static final Kind<AddressSwap> ADDRESS_SWAPS = json("address-swaps/", AddressSwap.class);
 
     /** The members of the cluster network that take new connections. An entry outlasts a restart of the VM's node. */
     public static final Kind<Boolean> SERVING = json("serving/", Boolean.class);
@@ -205,7 +206,11 @@ public static final Kind<AddressSwap> ADDRESS_SWAPS = json("address-swaps/", Add
             PLANS,
             QUOTAS,
             SCHEDULES,
-DEPLOYMENT_SNAPSHOTS, SNAPSHOT_FILES, SNAPSHOT_SCHEDULES, RESTORES, CLONES,
+            DEPLOYMENT_SNAPSHOTS,
+            SNAPSHOT_FILES,
+            SNAPSHOT_SCHEDULES,
+            RESTORES,
+            CLONES,
             SECRETS,
             SECRET_VERSIONS,
             TOKENS,
@@ -230,7 +235,9 @@ DEPLOYMENT_SNAPSHOTS, SNAPSHOT_FILES, SNAPSHOT_SCHEDULES, RESTORES, CLONES,
             VOLUMES,
             VOLUME_SNAPSHOTS,
             NETWORKS,
-            ADDRESSES, ADDRESS_SWAPS, ROUTERS,
+            ADDRESSES,
+            ADDRESS_SWAPS,
+            ROUTERS,
             SERVING,
             SETTINGS);
 

@@ -28,14 +28,23 @@ public record NetworkMember(
         ClusterInterface settings,
         Service service,
         List<String> fileServers,
-        boolean fileServer, AddressSwap swap, boolean cloned) {
- public NetworkMember {
- swap = swap == null ? AddressSwap.NONE : swap;
+        boolean fileServer,
+        AddressSwap swap,
+        boolean cloned) {
+    public NetworkMember {
+        swap = swap == null ? AddressSwap.NONE : swap;
         fileServers = fileServers == null ? List.of() : fileServers; // An older node's zone file omits it.
     }
 
     /** Creates a member whose guest sees the real addresses. */
-    public NetworkMember(String vm, int address, String host, ClusterInterface settings, Service service, List<String> fileServers, boolean fileServer) {
+    public NetworkMember(
+            String vm,
+            int address,
+            String host,
+            ClusterInterface settings,
+            Service service,
+            List<String> fileServers,
+            boolean fileServer) {
         this(vm, address, host, settings, service, fileServers, fileServer, null, false);
     }
 
@@ -80,7 +89,10 @@ public record NetworkMember(
                                     .map(SharedMount::server)
                                     .distinct()
                                     .toList(),
-                            spec.extras().fileServer(), AddressSwap.ofVm(picture, vm), picture.find(Kind.CLONES, picture.vms().get(vm).deployment()).isPresent()));
+                            spec.extras().fileServer(),
+                            AddressSwap.ofVm(picture, vm),
+                            picture.find(Kind.CLONES, picture.vms().get(vm).deployment())
+                                    .isPresent()));
         });
     }
 

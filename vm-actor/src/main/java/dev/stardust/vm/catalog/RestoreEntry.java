@@ -2,9 +2,9 @@ package dev.stardust.vm.catalog;
 
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.Map;
 
 /**
  * An unfinished restore or clone of a deployment, under the cluster state key {@code restores/NAME}. The VMs' entries already
@@ -50,6 +50,8 @@ public record RestoreEntry(
 
     /** Whether a VM's disks may still hold the data from before a restore. */
     public static boolean isResetting(Picture picture, String vm) {
-        return of(picture, vm).filter(restore -> restore.phase == Phase.RESETTING).isPresent();
+        return of(picture, vm)
+                .filter(restore -> restore.phase == Phase.RESETTING)
+                .isPresent();
     }
 }

@@ -134,7 +134,7 @@ public final class SecretReferences {
                 .forEach(base -> base.workload().secretUses().forEach(use -> unused.remove(use.key())));
         unused.removeAll(namedBy(picture.all(Kind.REVISIONS).values()));
         unused.removeAll(namedBy(picture.all(Kind.PLANS).values()));
-unused.removeAll(namedBy(picture.all(Kind.SNAPSHOT_FILES).values()));
+        unused.removeAll(namedBy(picture.all(Kind.SNAPSHOT_FILES).values()));
         List<String> keys = unused.stream().limit(MAX_DELETIONS).toList();
         return new Change<>(
                 keys.stream()

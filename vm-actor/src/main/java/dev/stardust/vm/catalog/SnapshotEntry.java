@@ -227,7 +227,8 @@ public record SnapshotEntry(
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
-        ResolvedSpec clone = alone(SpecRestore.fromSnapshot(whole(snapshot), snapshot, name, networksOfClone(name), false))
+        ResolvedSpec clone = alone(
+                        SpecRestore.fromSnapshot(whole(snapshot), snapshot, name, networksOfClone(name), false))
                 .withFolders(List.of());
         boolean replacesOriginal = has(BACKUP) && name.equals(spec.name());
         return replacesOriginal

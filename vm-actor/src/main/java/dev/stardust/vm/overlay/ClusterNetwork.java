@@ -1,7 +1,5 @@
 package dev.stardust.vm.overlay;
 
-import dev.stardust.vm.catalog.AddressSwap;
-
 import static dev.stardust.vm.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -11,6 +9,7 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.catalog.AddressSwap;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.Kind;
@@ -310,7 +309,10 @@ public final class ClusterNetwork implements AutoCloseable {
         VmPorts ports = reconciler.router().ports;
         try {
             ports.create(
-                    vm.name(), address, AddressSwap.ofVm(picture, vm.name()).seenAs(address), ClusterSubnet.of(picture).gateway(),
+                    vm.name(),
+                    address,
+                    AddressSwap.ofVm(picture, vm.name()).seenAs(address),
+                    ClusterSubnet.of(picture).gateway(),
                     vm.networks().get(0).mtu(),
                     tap);
         } catch (NetworkException e) {
@@ -350,14 +352,16 @@ public final class ClusterNetwork implements AutoCloseable {
         return Optional.ofNullable(reconciler.attached.get(vm)).map(address -> {
             ClusterSubnet subnet = ClusterSubnet.of(catalog.now());
             int seen = AddressSwap.ofVm(catalog.now(), vm).seenAs(address);
-RouterNames names = reconciler.router().names;
+            RouterNames names = reconciler.router().names;
             return new GuestNic(
                     vm,
                     0,
                     tap ? names.tap(address) : names.outerEnd(address),
                     null,
                     null,
-                    RouterNames.mac(seen), mtu, text(seen) + "/" + subnet.whole().prefixLength(),
+                    RouterNames.mac(seen),
+                    mtu,
+                    text(seen) + "/" + subnet.whole().prefixLength(),
                     text(subnet.gateway()),
                     List.of());
         });
@@ -483,12 +487,18 @@ RouterNames names = reconciler.router().names;
         }
     }
 
+    /** Returns how many packets have reached a VM of a clone from outside the cluster network. */
+    public long outsidePackets(String vm) {
+        Integer address = reconciler.attached.get(vm);
+        return address == null ? 0 : reconciler.router().packets(RouterRules.outsideCounter(address));
+    }
+
     public Refused refused(String vm) {
         Integer address = reconciler.attached.get(vm);
         Router router = reconciler.router();
         return address == null
                 ? new Refused(0, 0)
-                : new Refused(router.refusedPackets(address), router.services.refusedNames(address));
+                : new Refused(router.packets(RouterRules.counter(address)), router.services.refusedNames(address));
     }
 
     /** Sends full-size packets to all other hosts, and returns the problems with their remedies. */

@@ -235,8 +235,8 @@ final class Router {
                 .run("conntrack", "-D", "-p", "udp", "--orig-port-dst", Integer.toString(port), option, value));
     }
 
-    long refusedPackets(int address) {
-        return Links.json(namespace, "nft", "--json", "list", "counter", "ip", "stardust", RouterRules.counter(address))
+    long packets(String counter) {
+        return Links.json(namespace, "nft", "--json", "list", "counter", "ip", "stardust", counter)
                 .findPath("packets")
                 .asLong();
     }

@@ -1,8 +1,5 @@
 package dev.stardust.vm.overlay;
 
-import java.util.Set;
-import java.util.TreeSet;
-
 import static dev.stardust.vm.network.Subnet.text;
 
 import dev.stardust.cluster.membership.HostAddress;
@@ -19,7 +16,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -52,12 +51,18 @@ final class RouterRules {
         rules.addSets();
         rules.addBaseChains();
         plan.local().forEach(rules::addVm);
- plan.local().stream().filter(vm -> !vm.swap().seen().isEmpty()).forEach(rules::addSwap);
+        plan.local().stream()
+                .filter(vm -> vm.cloned() || !vm.swap().seen().isEmpty())
+                .forEach(rules::addSwap);
         return rules.table;
     }
 
     static String counter(int address) {
         return "refused_" + RouterNames.port(address);
+    }
+
+    static String outsideCounter(int address) {
+        return "outside_" + RouterNames.port(address);
     }
 
     private Collection<String> sources() {
@@ -104,7 +109,7 @@ final class RouterRules {
                 "type filter hook prerouting priority -300;",
                 List.of(
                         dhcp + "ip daddr 255.255.255.255 notrack accept",
- "iifname vmap @swaps_in",
+                        "iifname vmap @swaps_in",
                         FROM_VM + "iifname . ip saddr != @sources drop",
                         FROM_VM + "ip daddr 127.0.0.0/8 ip daddr != " + NameServer.DOCKER_ADDRESS + " drop",
                         "ip daddr " + plan.subnet() + " ip daddr != { " + own + ", " + text(plan.uplinkAddress())
@@ -180,28 +185,43 @@ final class RouterRules {
     private void addSwap(NetworkMember vm) {
         Map<Integer, Integer> real = new TreeMap<>();
         vm.swap().seen().forEach((address, seen) -> real.put(seen, address));
-        addSwap(vm, "in", real);
-        addSwap(vm, "out", vm.swap().seen());
+        table.declare("counter", outsideCounter(vm.address()), "");
+        String count = " counter name \"" + outsideCounter(vm.address()) + "\"";
+        addSwap(vm, "in", real, List.of());
+        addSwap(
+                vm,
+                "out",
+                vm.swap().seen(),
+                List.of(
+                        TCP_OR_UDP + "ip saddr " + plan.subnet().hostRange() + count,
+                        TCP_OR_UDP + "ip saddr != { " + plan.subnet() + ", 127.0.0.0/8 }" + count));
     }
 
-    private void addSwap(NetworkMember vm, String direction, Map<Integer, Integer> addresses) {
+    private void addSwap(NetworkMember vm, String direction, Map<Integer, Integer> addresses, List<String> before) {
         String port = RouterNames.port(vm.address());
         String chain = "swap_" + direction + "_" + port;
         String map = addresses.entrySet().stream()
                 .map(pair -> text(pair.getKey()) + " : " + text(pair.getValue()))
                 .collect(Collectors.joining(", ", " map { ", " }"));
         swaps(direction).add("\"" + port + "\" : jump " + chain);
-        table.chain(chain, "", List.of("ip saddr set ip saddr" + map, "ip daddr set ip daddr" + map));
+        List<String> rules = new ArrayList<>(before);
+        if (!addresses.isEmpty()) {
+            rules.addAll(List.of("ip saddr set ip saddr" + map, "ip daddr set ip daddr" + map));
+        }
+        table.chain(chain, "", rules);
     }
 
     /** Keeps a clone from reaching its original through a published port, and ends the connections that it has inherited. */
     private List<String> cloneRules() {
         List<String> rules = new ArrayList<>(List.of("tcp flags & (syn | rst) == 0 reject with tcp reset"));
         Set<String> ports = new TreeSet<>();
-        plan.members().forEach(vm -> vm.settings().ports().forEach(port -> ports.add(Integer.toString(port.port().hostPort()))));
+        plan.members().forEach(vm -> vm.settings()
+                .ports()
+                .forEach(port -> ports.add(Integer.toString(port.port().hostPort()))));
         Set<String> hosts = plan.nodes().stream().map(HostAddress::host).collect(Collectors.toCollection(TreeSet::new));
         if (!ports.isEmpty() && !hosts.isEmpty()) {
-            rules.add(TCP_OR_UDP + "ip daddr { " + String.join(", ", hosts) + " } th dport { " + String.join(", ", ports) + " } reject with icmp type admin-prohibited");
+            rules.add(TCP_OR_UDP + "ip daddr { " + String.join(", ", hosts) + " } th dport { "
+                    + String.join(", ", ports) + " } reject with icmp type admin-prohibited");
         }
         return rules;
     }
@@ -226,9 +246,9 @@ final class RouterRules {
         rules.add("oifname \"" + RouterNames.TUNNEL + "\" ip daddr "
                 + plan.subnet().hostRange() + " accept");
         if (vm.cloned()) {
- rules.addAll(cloneRules());
- }
- rules.add("ip daddr { " + plan.subnet() + ", 169.254.0.0/16 } " + refuse);
+            rules.addAll(cloneRules());
+        }
+        rules.add("ip daddr { " + plan.subnet() + ", 169.254.0.0/16 } " + refuse);
         rules.add("ct state invalid drop"); // NAT would let such a packet out with the guest's address.
         rules.add(TCP_OR_UDP + "ip daddr . th dport @nodes " + refuse);
         List<EgressRule> egress = vm.settings().egressRules();

@@ -48,8 +48,8 @@ final class SnapshotPause {
                 !freezesDisks,
                 BaseExport.NO_STATE,
                 !options.savesState(),
- BaseExport.HELD,
- options.barrier() != null);
+                BaseExport.HELD,
+                options.barrier() != null);
         if (options.needsGuest() || !resumesGuest) {
             return ofRunning(machine, args, limit);
         }

@@ -1,14 +1,14 @@
 package dev.stardust.vm.spec;
 
-import java.util.Set;
-import java.util.Collections;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import java.util.TreeMap;
-import java.util.Map;
 
 /**
  * How a deployment file is changed for a clone, so that it cannot harm the original. All its names also get the clone's prefix.
@@ -71,7 +71,9 @@ public record CloneSettings(List<String> originals, boolean egress, Map<Integer,
                 network.ports(),
                 new ClusterInterface(
                         own.networks(),
-                        Stream.concat(own.names().stream(), formerNames).distinct().toList(),
+                        Stream.concat(own.names().stream(), formerNames)
+                                .distinct()
+                                .toList(),
                         own.prefix(),
                         own.ports(),
                         egress ? own.egress() : List.of()));

@@ -22,7 +22,10 @@ import java.util.stream.Stream;
  * @param cloned the changes for a clone; null for any other deployment
  */
 public record DeployOverrides(
-        String name, Map<Integer, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) String network, @JsonInclude(JsonInclude.Include.NON_NULL) CloneSettings cloned) {
+        String name,
+        Map<Integer, Integer> ports,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String network,
+        @JsonInclude(JsonInclude.Include.NON_NULL) CloneSettings cloned) {
     public static final DeployOverrides NONE = new DeployOverrides(null, null);
 
     private static final Pattern MAPPING = Pattern.compile("([1-9][0-9]{0,4})=([1-9][0-9]{0,4})");

@@ -26,9 +26,9 @@ final class FileScope {
     final boolean recreate;
 
     /** Null unless the deployment is a clone. */
- final CloneSettings cloned;
+    final CloneSettings cloned;
 
-final FileServers servers = new FileServers();
+    final FileServers servers = new FileServers();
 
     private final Map<Integer, Integer> portOverrides;
     private final Set<Integer> unusedOverrides;
@@ -46,7 +46,7 @@ final FileServers servers = new FileServers();
         this.recreate = recreate;
         this.deployment = deployment;
         cloned = overrides.cloned();
- this.prefix = prefixed || cloned != null ? deployment + "-" : "";
+        this.prefix = prefixed || cloned != null ? deployment + "-" : "";
         this.network = network;
         defaultNetwork = overrides.network();
         this.spread = spreads ? deployment : null;
@@ -57,9 +57,9 @@ final FileServers servers = new FileServers();
     /** Returns the mapping with the host port that the deploy's options give it. */
     PortForward overridden(PortForward port) {
         unusedOverrides.remove(port.hostPort());
- if (cloned != null) {
- return cloned.mapped(port);
- }
+        if (cloned != null) {
+            return cloned.mapped(port);
+        }
         int hostPort = portOverrides.getOrDefault(port.hostPort(), port.hostPort());
         return new PortForward(hostPort, port.guestPort(), port.address(), port.protocol());
     }

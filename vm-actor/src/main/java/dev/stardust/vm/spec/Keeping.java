@@ -27,7 +27,7 @@ public record Keeping(
         @JsonInclude(JsonInclude.Include.NON_NULL) String parent,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches,
- @JsonInclude(JsonInclude.Include.NON_NULL) String barrier) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String barrier) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
@@ -35,7 +35,16 @@ public record Keeping(
     public static final int HIGHEST_LEVEL = 19;
 
     /** Creates the options for a snapshot of a single VM. */
-    public Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices, Boolean reports, Boolean withoutDisks, String parent, Boolean withoutVolumes, Boolean patches) {
+    public Keeping(
+            boolean quiesce,
+            boolean disksAlone,
+            int level,
+            Boolean devices,
+            Boolean reports,
+            Boolean withoutDisks,
+            String parent,
+            Boolean withoutVolumes,
+            Boolean patches) {
         this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, patches, null);
     }
 

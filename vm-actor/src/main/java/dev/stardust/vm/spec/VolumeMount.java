@@ -194,7 +194,8 @@ public record VolumeMount(
 
     /** Returns the mount of a copy of the volume, which the guest still knows by its first name. Internal: not part of the supported API. */
     public VolumeMount renamed(String other) {
-        return new VolumeMount(other, path, readOnly, sizeMib, content, was == null ? name : was, replicated, dedup, populate);
+        return new VolumeMount(
+                other, path, readOnly, sizeMib, content, was == null ? name : was, replicated, dedup, populate);
     }
 
     /** Returns a copy whose flushed writes are stored on other hosts. Internal: not part of the supported API. */

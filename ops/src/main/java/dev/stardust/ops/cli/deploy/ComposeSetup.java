@@ -1,7 +1,5 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.resource.Deployments;
-
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
@@ -15,6 +13,7 @@ import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.compose.ServiceImage;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;
+import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Sought;
 import dev.stardust.ops.resource.Secrets;
@@ -79,7 +78,8 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
 
     @Override
     public boolean isClone(String deployment) {
-        return Stream.of(client.ask(Deployments.LIST, null)).anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
+        return Stream.of(client.ask(Deployments.LIST, null))
+                .anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
     }
 
     @Override

@@ -1,7 +1,5 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.resource.DeploymentSnapshots;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
@@ -16,6 +14,7 @@ import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.cli.vm.PsCommand;
 import dev.stardust.ops.compose.Preparation.Mode;
 import dev.stardust.ops.compose.StorageNotes;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
@@ -100,13 +99,20 @@ public final class DeployCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--snapshot", description = "Snapshot the whole deployment first, so that 'deployment restore' can undo the deploy.")
+    @Option(
+            names = "--snapshot",
+            description = "Snapshot the whole deployment first, so that 'deployment restore' can undo the deploy.")
     private boolean snapshot;
 
     private void saveFirst(ApiClient client, String deployment, PrintWriter err) {
-        if (snapshot && Stream.of(client.ask(Deployments.LIST, null)).anyMatch(one -> one.name().equals(deployment) && one.vms() > 0)) {
-            String saved = DeploymentSnapshotCommands.take(client, deployment, new DeploymentSnapshots.Take(true, "before a deploy")).name();
-            err.println("to undo this deploy with its data, run 'stardust deployment restore " + deployment + " " + saved + "'");
+        if (snapshot
+                && Stream.of(client.ask(Deployments.LIST, null))
+                        .anyMatch(one -> one.name().equals(deployment) && one.vms() > 0)) {
+            String saved = DeploymentSnapshotCommands.take(
+                            client, deployment, new DeploymentSnapshots.Take(true, "before a deploy"))
+                    .name();
+            err.println("to undo this deploy with its data, run 'stardust deployment restore " + deployment + " "
+                    + saved + "'");
             err.flush();
         }
     }
@@ -114,7 +120,9 @@ public final class DeployCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (snapshot && (dryRun || planned != null)) {
-            throw new CliException(CliException.USAGE, "--snapshot cannot be combined with --dry-run or --plan: run 'stardust deployment snapshot' instead");
+            throw new CliException(
+                    CliException.USAGE,
+                    "--snapshot cannot be combined with --dry-run or --plan: run 'stardust deployment snapshot' instead");
         }
         if (waits && (detach || dryRun)) {
             throw new CliException(CliException.USAGE, "--wait cannot be combined with --detach or --dry-run");
@@ -185,8 +193,8 @@ public final class DeployCommand implements Callable<Integer> {
                     "unlike Docker, a restarted service keeps the files on its root disk. To discard them, add --force-recreate, or set 'x-stardust: {recreate: true}' in the file");
         }
         err.flush();
- saveFirst(client, plan.deployment(), err);
- bound.fill(plan);
+        saveFirst(client, plan.deployment(), err);
+        bound.fill(plan);
         return follow(
                 client,
                 upload(

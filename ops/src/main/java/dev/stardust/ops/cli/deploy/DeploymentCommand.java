@@ -1,17 +1,16 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.resource.DeploymentSnapshots;
-import dev.stardust.ops.cli.Units;
-
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.run.ServiceRunCommand;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.cli.vm.PsCommand;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Details;
 import dev.stardust.ops.resource.Deployments.Limits;
@@ -46,7 +45,12 @@ import picocli.CommandLine.Spec;
             DeploymentCommand.Stop.class,
             DeploymentCommand.Start.class,
             ServiceRunCommand.class,
-            DeploymentSnapshotCommands.Take.class, DeploymentSnapshotCommands.Ls.class, DeploymentSnapshotCommands.SetSchedule.class, DeploymentSnapshotCommands.Restore.class, DeploymentSnapshotCommands.Clone.class, DeploymentCommand.Quota.class,
+            DeploymentSnapshotCommands.Take.class,
+            DeploymentSnapshotCommands.Ls.class,
+            DeploymentSnapshotCommands.SetSchedule.class,
+            DeploymentSnapshotCommands.Restore.class,
+            DeploymentSnapshotCommands.Clone.class,
+            DeploymentCommand.Quota.class,
             DeploymentCommand.Remove.class
         })
 public final class DeploymentCommand {
@@ -82,17 +86,23 @@ public final class DeploymentCommand {
                         one.upToDate() == null ? "" : one.upToDate() + " of " + wanted,
                         Objects.requireNonNullElse(
                                 one.status(),
-                                one.failing() == null || one.failing() == 0 ? origin(one) : one.failing() + " failing"));
+                                one.failing() == null || one.failing() == 0
+                                        ? origin(one)
+                                        : one.failing() + " failing"));
             }
             table.print(out);
         }
 
         private static String origin(Summary one) {
-            return one.cloneOf() == null ? "" : "clone of " + one.cloneOf() + (one.expires() == null ? "" : ", until " + Units.time(one.expires()));
+            return one.cloneOf() == null
+                    ? ""
+                    : "clone of " + one.cloneOf()
+                            + (one.expires() == null ? "" : ", until " + Units.time(one.expires()));
         }
     }
 
-    @Command(name = "inspect",
+    @Command(
+            name = "inspect",
             mixinStandardHelpOptions = true,
             description = "Show a deployment's VMs, their revisions and its file.",
             footer = "stardust deployment inspect shop")
@@ -319,7 +329,10 @@ public final class DeploymentCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove a deployment with its VMs, their disks and its history, or one of its snapshots.", "Volumes and snapshots are kept, except those of a clone."},
+            description = {
+                "Remove a deployment with its VMs, their disks and its history, or one of its snapshots.",
+                "Volumes and snapshots are kept, except those of a clone."
+            },
             footer = "stardust deployment rm --force shop")
     static final class Remove extends SingleDeploymentCommand<Named> {
         @Option(
@@ -332,7 +345,12 @@ public final class DeploymentCommand {
             var source = DeploymentSnapshotCommands.Source.of(name);
             if (source.number() != null) {
                 return DeploymentSnapshotCommands.supporting(client)
-                        .askWith("force=" + force, DeploymentSnapshots.REMOVE, null, source.deployment(), source.number().toString());
+                        .askWith(
+                                "force=" + force,
+                                DeploymentSnapshots.REMOVE,
+                                null,
+                                source.deployment(),
+                                source.number().toString());
             }
             return Jobs.result(client, Deployments.REMOVE, null, "force=" + force, name);
         }

@@ -1,32 +1,31 @@
 package dev.stardust.ops.cli.deploy;
 
-import picocli.CommandLine.Parameters;
-import dev.stardust.ops.cli.vm.PsCommand;
-import dev.stardust.ops.cli.support.Printable;
-import java.nio.charset.StandardCharsets;
-import java.util.Objects;
-import java.util.List;
-import java.util.stream.Stream;
-import dev.stardust.ops.cli.support.NodeSupport;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
-import java.io.PrintWriter;
-import java.util.regex.Pattern;
-import dev.stardust.ops.cli.support.ResultCommand;
+import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.resource.DeploymentSnapshots;
-import java.util.regex.Matcher;
-import dev.stardust.ops.cli.support.TextTable;
-import java.util.ArrayList;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
-
+import dev.stardust.ops.cli.support.NodeSupport;
+import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.ResultCommand;
+import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.cli.vm.PsCommand;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.DeploymentSnapshots.Schedule;
 import dev.stardust.ops.resource.DeploymentSnapshots.Snapshot;
 import dev.stardust.ops.resource.Deployments.Plan;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import dev.stardust.ops.cli.ApiClient;
+import picocli.CommandLine.Parameters;
 
 /** The subcommands of {@code stardust deployment} for snapshots, restores and clones. */
 final class DeploymentSnapshotCommands {
@@ -42,7 +41,9 @@ final class DeploymentSnapshotCommands {
                 return new Source(form.group(1), Integer.valueOf(form.group(2)));
             }
             if (text.contains("@")) {
-                throw new CliException(CliException.USAGE, "invalid snapshot '" + Printable.of(text) + "': expected DEPLOYMENT@NUMBER, like shop@1");
+                throw new CliException(
+                        CliException.USAGE,
+                        "invalid snapshot '" + Printable.of(text) + "': expected DEPLOYMENT@NUMBER, like shop@1");
             }
             return new Source(text, null);
         }
@@ -71,7 +72,10 @@ final class DeploymentSnapshotCommands {
         @Option(names = "--no-memory", description = "Save only disks and volumes, as after a power cut.")
         private boolean noMemory;
 
-        @Option(names = {"-m", "--message"}, paramLabel = "TEXT", description = "Add a note to the snapshot.")
+        @Option(
+                names = {"-m", "--message"},
+                paramLabel = "TEXT",
+                description = "Add a note to the snapshot.")
         private String message;
 
         @Override
@@ -103,7 +107,8 @@ final class DeploymentSnapshotCommands {
 
         @Override
         protected void show(PrintWriter out, Snapshot[] all) {
-            TextTable table = new TextTable("NAME", "MADE", "REVISION", "VMS", "WITH MEMORY", "VOLUMES", "ADDED", "PAUSE", "MESSAGE");
+            TextTable table = new TextTable(
+                    "NAME", "MADE", "REVISION", "VMS", "WITH MEMORY", "VOLUMES", "ADDED", "PAUSE", "MESSAGE");
             for (Snapshot one : all) {
                 table.row(
                         one.name(),
@@ -114,7 +119,8 @@ final class DeploymentSnapshotCommands {
                         one.volumes().size(),
                         Units.bytes(one.addedBytes()),
                         one.pausedMs() + " ms",
-                        Printable.of(Objects.requireNonNullElse(one.message(), one.origin().equals("schedule") ? "scheduled" : "")));
+                        Printable.of(Objects.requireNonNullElse(
+                                one.message(), one.origin().equals("schedule") ? "scheduled" : "")));
             }
             table.print(out);
         }
@@ -126,7 +132,11 @@ final class DeploymentSnapshotCommands {
             description = "Take snapshots of a deployment regularly, and remove the oldest.",
             footer = "stardust deployment schedule shop --every 6h --keep 8")
     static final class SetSchedule extends DeploymentCommand.SingleDeploymentCommand<Schedule> {
-        @Option(names = "--every", required = true, paramLabel = "TIME", description = "Set the interval, such as 30m or 1d, or 'never' to end the schedule.")
+        @Option(
+                names = "--every",
+                required = true,
+                paramLabel = "TIME",
+                description = "Set the interval, such as 30m or 1d, or 'never' to end the schedule.")
         private String every;
 
         @Option(names = "--keep", paramLabel = "N", description = "Keep this many scheduled snapshots (default: 7).")
@@ -143,9 +153,11 @@ final class DeploymentSnapshotCommands {
 
         @Override
         protected void show(PrintWriter out, Schedule schedule) {
-            out.println(schedule.everyS() == 0
-                    ? name + " has no snapshot schedule"
-                    : name + " is snapshotted every " + every + ", and keeps " + schedule.keep() + " of these snapshots");
+            out.println(
+                    schedule.everyS() == 0
+                            ? name + " has no snapshot schedule"
+                            : name + " is snapshotted every " + every + ", and keeps " + schedule.keep()
+                                    + " of these snapshots");
         }
     }
 
@@ -170,10 +182,14 @@ final class DeploymentSnapshotCommands {
             if (!source.deployment().equals(name)) {
                 throw new CliException(
                         CliException.USAGE,
-                        "cannot restore " + Printable.of(name) + " from a snapshot of another deployment. To start a copy, run 'stardust deployment clone "
+                        "cannot restore " + Printable.of(name)
+                                + " from a snapshot of another deployment. To start a copy, run 'stardust deployment clone "
                                 + Printable.of(snapshot) + " NAME'");
             }
-            return follow(supporting(client), DeploymentSnapshots.RESTORE, new DeploymentSnapshots.Restore(source.number(), forget));
+            return follow(
+                    supporting(client),
+                    DeploymentSnapshots.RESTORE,
+                    new DeploymentSnapshots.Restore(source.number(), forget));
         }
     }
 
@@ -186,34 +202,61 @@ final class DeploymentSnapshotCommands {
             },
             footer = "stardust deployment clone shop shop-pr-42 --ttl 2d")
     static final class Clone extends ResultCommand<Plan> {
-        @Parameters(index = "0", paramLabel = "SOURCE", description = "Name of a deployment, or of a snapshot as DEPLOYMENT@NUMBER.")
+        @Parameters(
+                index = "0",
+                paramLabel = "SOURCE",
+                description = "Name of a deployment, or of a snapshot as DEPLOYMENT@NUMBER.")
         private String source;
 
         @Parameters(index = "1", paramLabel = "NAME", description = "Name of the clone.")
         private String name;
 
-        @Option(names = "--ttl", paramLabel = "TIME", description = "Remove the clone with its volumes and networks after this time, such as 2d (default: never).")
+        @Option(
+                names = "--ttl",
+                paramLabel = "TIME",
+                description =
+                        "Remove the clone with its volumes and networks after this time, such as 2d (default: never).")
         private String ttl;
+
+        @Option(
+                names = "--idle-timeout",
+                paramLabel = "TIME",
+                description =
+                        "Put all VMs to sleep after this time without a request, such as 10m (default: never). A request wakes them.")
+        private String idle;
 
         @Option(names = "--no-memory", description = "Boot the VMs from their disks instead of resuming their memory.")
         private boolean noMemory;
 
-        @Option(names = "--allow-egress", description = "Let the clone reach the outside as its file allows. It has the original's credentials.")
+        @Option(
+                names = "--allow-egress",
+                description = "Let the clone reach the outside as its file allows. It has the original's credentials.")
         private boolean egress;
 
-        @Option(names = "--port", paramLabel = "FILE_PORT=PORT", description = "Publish a port of the file on this host port, at the address in the file.")
+        @Option(
+                names = "--port",
+                paramLabel = "FILE_PORT=PORT",
+                description = "Publish a port of the file on this host port, at the address in the file.")
         private List<String> ports = new ArrayList<>();
 
         @Override
         protected Plan fetch(ApiClient client) {
             Source from = Source.of(source);
-            var request = new DeploymentSnapshots.Clone(name, from.number(), !noMemory, ttl == null ? null : Units.seconds("--ttl", ttl), egress, ports);
+            var request = new DeploymentSnapshots.Clone(
+                    name,
+                    from.number(),
+                    !noMemory,
+                    ttl == null ? null : Units.seconds("--ttl", ttl),
+                    idle == null ? null : Units.seconds("--idle-timeout", idle),
+                    egress,
+                    ports);
             return ApiClient.read(
                     Jobs.await(
                             client,
                             supporting(client).tree(DeploymentSnapshots.CLONE, request, "", from.deployment()),
                             "",
-                            new JobMessagePrinter(new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8))),
+                            new JobMessagePrinter(
+                                    new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8))),
                     Plan.class);
         }
 

@@ -36,6 +36,8 @@ record NetworkRequestHandler(VmNetworks networks, GuestWork guests) {
                 networks.waiting()
                         .get(() -> network.refused(request.vm()))
                         .thenApply(refused -> new Response(refused.packets(), refused.names(), List.of()));
+            case COUNT_REQUESTS ->
+                networks.waiting().get(() -> new Response(0, 0, List.of(), network.outsidePackets(request.vm())));
             case PROBE -> networks.waiting().get(() -> new Response(0, 0, network.probe()));
             case DRAIN -> drain(network.service(), request.vm(), request.timeoutS());
         };

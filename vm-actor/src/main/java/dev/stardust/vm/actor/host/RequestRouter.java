@@ -1,12 +1,9 @@
 package dev.stardust.vm.actor.host;
 
-import dev.stardust.vm.actor.lifecycle.SnapshotBarrier;
-import dev.stardust.vm.actor.BarrierRequest;
-import dev.stardust.vm.actor.ResetVm;
-
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.BarrierRequest;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.ConsolePart;
 import dev.stardust.vm.actor.Consoles;
@@ -28,6 +25,7 @@ import dev.stardust.vm.actor.MigrationReport;
 import dev.stardust.vm.actor.ParkSessions;
 import dev.stardust.vm.actor.PressureRequest;
 import dev.stardust.vm.actor.Reconfigure;
+import dev.stardust.vm.actor.ResetVm;
 import dev.stardust.vm.actor.SerialLogs;
 import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmHost;
@@ -40,6 +38,7 @@ import dev.stardust.vm.actor.lifecycle.MigrationOperations;
 import dev.stardust.vm.actor.lifecycle.OperationKind;
 import dev.stardust.vm.actor.lifecycle.SleepOperations;
 import dev.stardust.vm.actor.lifecycle.SleepOperations.Need;
+import dev.stardust.vm.actor.lifecycle.SnapshotBarrier;
 import dev.stardust.vm.actor.lifecycle.SnapshotOperations;
 import dev.stardust.vm.actor.lifecycle.SpecRequest;
 import dev.stardust.vm.actor.lifecycle.Submit;
@@ -64,7 +63,7 @@ final class RequestRouter {
     private record Admitted(Runnable handler) implements Command {}
 
     private final String hostId;
- private final SnapshotBarriers barriers = new SnapshotBarriers();
+    private final SnapshotBarriers barriers = new SnapshotBarriers();
     private final Map<String, HostedVm> vms;
     private final Function<String, Optional<RemoteMachine>> machines;
     private final GuestTracker guestTracker;
@@ -114,8 +113,8 @@ final class RequestRouter {
                 .onMessage(RunAs.class, by(this::onRunAs))
                 .onMessage(AutoRestart.class, by(this::onAutoRestart))
                 .onMessage(SaveBase.class, by(this::onSaveBase))
-.onMessage(BarrierRequest.class, by(barriers::handle))
-.onMessage(ResetVm.class, by(this::onReset))
+                .onMessage(BarrierRequest.class, by(barriers::handle))
+                .onMessage(ResetVm.class, by(this::onReset))
                 .onMessage(Reconfigure.class, by(this::onReconfigure))
                 .onMessage(
                         AttachBalloon.class,
@@ -231,7 +230,7 @@ final class RequestRouter {
 
     /** A snapshot does not count as use, because scheduled ones must not keep a VM awake. */
     private void onSaveBase(SaveBase m) {
- SnapshotBarrier barrier = barriers.open(m);
+        SnapshotBarrier barrier = barriers.open(m);
         submit(
                 m.vm(),
                 missing -> m.replyTo()

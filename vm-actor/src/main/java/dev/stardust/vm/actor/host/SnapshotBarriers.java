@@ -1,13 +1,13 @@
 package dev.stardust.vm.actor.host;
 
-import dev.stardust.vm.actor.VmReply;
-import java.util.List;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.vm.actor.lifecycle.SnapshotBarrier;
-import java.util.Map;
 import dev.stardust.vm.actor.BarrierRequest;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.lifecycle.SnapshotBarrier;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** The barriers at which this host's VMs wait. Thread-safe. */
 final class SnapshotBarriers {

@@ -1,12 +1,11 @@
 package dev.stardust.vm.actor.lifecycle;
 
-import dev.stardust.vm.actor.ResetVm;
-
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.ResetVm;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmReply;

@@ -1,18 +1,18 @@
 package dev.stardust.vm.actor.lifecycle;
 
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.actor.VmReply;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.stream.Stream;
 import dev.stardust.cluster.background.Background;
-import java.util.function.Supplier;
-import java.util.concurrent.atomic.AtomicLong;
-import dev.stardust.vm.actor.BarrierRequest;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.BarrierRequest;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.disk.BaseExport;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * One VM's side of the {@link BarrierRequest}s. The snapshot fails if they stop arriving. Thread-safe. Internal: not part of
@@ -80,7 +80,9 @@ public final class SnapshotBarrier {
             case AWAIT_READY ->
                 reply(ready)
                         .completeOnTimeout(
-                                VmReply.failed(vm, ErrorCode.TIMEOUT, "it is not ready"), POLL_MS, TimeUnit.MILLISECONDS);
+                                VmReply.failed(vm, ErrorCode.TIMEOUT, "it is not ready"),
+                                POLL_MS,
+                                TimeUnit.MILLISECONDS);
             case PAUSE -> {
                 mayPause.complete(null);
                 yield reply(paused);

@@ -1,22 +1,21 @@
 package dev.stardust.vm.actor.lifecycle;
 
-import dev.stardust.vm.snapshot.Snapshotter;
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.concurrent.CompletionException;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.Map;
-import java.time.Duration;
-import dev.stardust.vm.worker.WorkerException;
-
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.BaseSaver.Moment;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.guest.GuestAgents;
+import dev.stardust.vm.snapshot.Snapshotter;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerException;
+import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;

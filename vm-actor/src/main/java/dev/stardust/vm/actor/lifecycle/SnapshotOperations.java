@@ -33,7 +33,7 @@ public record SnapshotOperations(VmContext vm) {
     }
 
     /** @param barrier null for a snapshot of a single VM */
- public void take(HostActor.SaveBase request, SnapshotBarrier barrier) {
+    public void take(HostActor.SaveBase request, SnapshotBarrier barrier) {
         Consumer<Saved> reply = request.replyTo()::tell;
         Operation snapshot = Operation.lasting(
                 OperationKind.SNAPSHOT,
@@ -79,10 +79,10 @@ public record SnapshotOperations(VmContext vm) {
         if (machine != null && how.savesState()) {
             SaveRestrictions.requireSavableDisks(record.spec());
             if (barrier == null) {
- SaveRestrictions.requireSavableMemory(record.spec());
- } else {
- record.spec().requireSavable(); // The other users of its shared volumes are saved with it.
- }
+                SaveRestrictions.requireSavableMemory(record.spec());
+            } else {
+                record.spec().requireSavable(); // The other users of its shared volumes are saved with it.
+            }
         }
         if (machine == null && how.withoutVolumes() != null) {
             record = record.withSpec(record.spec().withVolumes(List.of()));
@@ -104,13 +104,16 @@ public record SnapshotOperations(VmContext vm) {
     }
 
     /** @param machine null for a stopped or sleeping VM */
-    private CompletionStage<Saved> save(VmRecord record, RemoteMachine machine, HostActor.SaveBase request, SnapshotBarrier barrier) {
+    private CompletionStage<Saved> save(
+            VmRecord record, RemoteMachine machine, HostActor.SaveBase request, SnapshotBarrier barrier) {
         Keeping how = request.how();
         if (machine == null) {
             return unlessRemoved(saver().saveDisks(record, how));
         }
-        var hooks = SnapshotHooks.of(request, record.spec(), vm.services.guests().agents());
-        return saver().save(record, machine, barrier == null ? hooks : SnapshotHooks.behind(barrier, hooks, machine), how);
+        var hooks =
+                SnapshotHooks.of(request, record.spec(), vm.services.guests().agents());
+        return saver().save(
+                        record, machine, barrier == null ? hooks : SnapshotHooks.behind(barrier, hooks, machine), how);
     }
 
     /** A stopped VM's disk that is deleted before it is frozen would count as unchanged. */

@@ -1,9 +1,8 @@
 package dev.stardust.vm.export.worker;
 
-import dev.stardust.cluster.background.Background;
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
@@ -36,7 +35,7 @@ final class VmExport {
 
     private final HostedMachine vm;
     private final WriteHistory history;
- private final GuestHold hold;
+    private final GuestHold hold;
     private volatile MemoryRounds rounds;
     private volatile boolean ends;
     private final List<MemoryTransfer.Copy> blocks = new ArrayList<>();
@@ -46,9 +45,11 @@ final class VmExport {
         history = new WriteHistory(vm);
         hold = vm.machine() instanceof MountedDisks disks
                 ? new GuestHold(disks::freeze, disks::thaw)
-                : new GuestHold(
-                        () -> vm.machine().pause().toCompletableFuture().join(),
-                        () -> vm.machine().resume().toCompletableFuture().exceptionally(hasExited -> null).join());
+                : new GuestHold(() -> vm.machine().pause().toCompletableFuture().join(), () -> vm.machine()
+                        .resume()
+                        .toCompletableFuture()
+                        .exceptionally(hasExited -> null)
+                        .join());
     }
 
     static Map<String, WorkerOp> ops() {
@@ -59,8 +60,8 @@ final class VmExport {
                 BaseExport.MOMENT,
                 op(all, VmExport::pauseAndExport),
                 BaseExport.HOLD,
- op(all, (export, args) -> export.hold()),
- BaseExport.AHEAD,
+                op(all, (export, args) -> export.hold()),
+                BaseExport.AHEAD,
                 op(all, VmExport::preCopy),
                 BaseExport.OWN,
                 op(all, VmExport::exportPrivatePages),
@@ -104,9 +105,9 @@ final class VmExport {
 
     private void end() {
         ends = true;
- if (!(vm.machine() instanceof MountedDisks)) {
- hold.takeOver(); // A guest that is being destroyed must not run again.
- }
+        if (!(vm.machine() instanceof MountedDisks)) {
+            hold.takeOver(); // A guest that is being destroyed must not run again.
+        }
         MemoryRounds underWay = rounds;
         if (underWay != null) {
             underWay.abandon();
@@ -160,11 +161,11 @@ final class VmExport {
 
     private Taken exportMounted(MountedDisks disks, JsonNode args) throws IOException {
         long beganNs = System.nanoTime();
- boolean held = takeHold(args);
- try {
- if (!held) {
- disks.freeze();
- }
+        boolean held = takeHold(args);
+        try {
+            if (!held) {
+                disks.freeze();
+            }
             return new Taken(
                     freeze(args).layers(), new byte[0], TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
         } finally {
@@ -180,9 +181,9 @@ final class VmExport {
         beginBlocks(args);
         long beganNs = System.nanoTime();
         byte[] state;
- Reply frozen;
- takeHold(args);
- try {
+        Reply frozen;
+        takeHold(args);
+        try {
             machine.pause().toCompletableFuture().join();
             // Other systems support only disk snapshots, and the state would include all of RAM.
             state = HostSystem.IS_LINUX && !args.path(BaseExport.NO_STATE).asBoolean()
@@ -261,7 +262,7 @@ final class VmExport {
     }
 
     private synchronized Reply done() {
- hold.release();
+        hold.release();
         closeBlocks();
         closeRounds();
         return NO_LAYERS;

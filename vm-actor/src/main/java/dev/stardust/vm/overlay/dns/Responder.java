@@ -1,7 +1,6 @@
 package dev.stardust.vm.overlay.dns;
 
 import dev.stardust.vm.catalog.AddressSwap;
-
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.network.EgressRule;
 import java.io.IOException;

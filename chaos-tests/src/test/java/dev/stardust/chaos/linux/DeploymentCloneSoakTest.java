@@ -1,0 +1,144 @@
+package dev.stardust.chaos.linux;
+
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
+import java.util.List;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.AfterAll;
+import dev.stardust.chaos.Operator;
+import org.junit.jupiter.api.AfterEach;
+import java.util.concurrent.FutureTask;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.ops.demo.LocalCluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import org.junit.jupiter.api.Test;
+
+@Tag("soak")
+@Tag("linux-portable")
+@Timeout(3600)
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class DeploymentCloneSoakTest {
+    private static final int ROUNDS = 10;
+
+    private static final String FILES = """
+            name: files
+            network: files
+            prefix: true
+            vms:
+            - name: writer
+              count: 2
+              image: busybox
+              volumes: [{name: notes, path: /notes, shared: true, size: 32MiB}]
+              command: [sleep, infinity]
+            - name: box
+              runtime: container
+              image: box
+              volumes: [{name: pages, path: /pages, size: 16MiB}]
+              command: [busybox, nc, -ll, -p, "80", -e, busybox, cat, /pages/index]
+            """;
+
+    private NetworkHosts hosts;
+    private Operator user;
+
+    @BeforeAll
+    void startHosts() throws Exception {
+        hosts = new NetworkHosts(5);
+        user = hosts.start();
+        SmallKernel.buildBusybox(Cli.of(user.nodes(), user.at()));
+    }
+
+    @AfterEach
+    void removeDeployments() throws Exception {
+        for (String list : List.of("deployment ls -q", "deployment snapshots -q")) {
+            for (String name : user.out(list).lines().toList()) {
+                user.out("deployment rm --force " + name);
+            }
+        }
+        for (String volume : user.out("volume ls -q").lines().toList()) {
+            user.out("volume rm " + volume);
+        }
+    }
+
+    @AfterAll
+    void stopHosts() throws Exception {
+        hosts.close();
+    }
+
+    private Bank deployBank() throws Exception {
+        user.with("deploy", Bank.FILE).ok();
+        Bank bank = new Bank(user, "bank");
+        bank.audit();
+        return bank;
+    }
+
+    @Test
+    void everyCloneAndRestoreHasTheRightTotal() throws Exception {
+        Bank bank = deployBank();
+        for (int round = 0; round < ROUNDS; round++) {
+            String snapshot = user.out("deployment snapshot bank").strip();
+            user.out("deployment clone " + snapshot + " pr");
+            new Bank(user, "pr").audit();
+            user.out("deployment rm --force pr");
+            user.out("deployment restore bank " + snapshot + " --forget");
+            bank.audit();
+        }
+        System.out.print(user.out("deployment snapshots"));
+    }
+
+    @Test
+    void snapshotsWithoutTheBarrierFailTheAudit() throws Exception {
+        Bank bank = deployBank();
+        List<String> vms = List.of("bank-a", "bank-b", "bank-c");
+        for (String vm : vms) {
+            user.out("snapshot create " + vm + " --name " + vm + "-alone");
+        }
+        user.out("kill " + String.join(" ", vms));
+        for (String vm : vms) {
+            user.out("snapshot restore " + vm + " " + vm + "-alone --forget");
+        }
+        Throwable failure = assertThrows(Throwable.class, () -> bank.audit(60_000));
+        assertTrue(failure.getMessage().matches("(?s).*(money arrives|the total of|\\[1, 1, 1\\]).*"), failure.toString());
+    }
+
+    /** The delays spread the deaths over the steps. */
+    @Test
+    void theDeathOfANodeLeavesNothingPausedAndNoRestoreUnfinished() throws Exception {
+        Bank bank = deployBank();
+        user.out("deployment snapshot bank");
+        for (int delayMs : List.of(300, 1_200, 2_500)) {
+            for (String command : List.of("deployment snapshot bank", "deployment restore bank bank@1 --forget")) {
+                Member leader = user.nodes().member(user.get("/cluster").path("leader").asText());
+                Operator other = user.at(leader.name().equals("node-1") ? "node-2" : "node-1");
+                FutureTask<Cli.Answer> running = new FutureTask<>(() -> other.type(command));
+                Background.shared().run("command", running);
+                Thread.sleep(delayMs);
+                LocalCluster.killNode(leader);
+                user.startNode(leader);
+                System.out.println(command + ", " + delayMs + " ms: " + running.get().err().strip());
+                LocalCluster.await("no restore is unfinished", Operator.LIMIT_MS, () -> !user.get("/deployments").toString().contains("restoring"));
+                bank.audit();
+            }
+        }
+    }
+
+    @Test
+    void aCloneHasItsOwnSharedVolumeAndContainer() throws Exception {
+        user.with("deploy", FILES).ok();
+        user.shell("files-box", "echo original >/pages/index");
+        user.shell("files-writer-1", "echo before >/notes/log; echo memory >/dev/shm/kept");
+        user.out("deployment clone files pr");
+        user.shell("pr-box", "echo clone >>/pages/index");
+        assertEquals("memory\noriginal\nclone\n", user.shell("pr-writer-1", "echo clone >>/notes/log; cat /dev/shm/kept; nc box 80 </dev/null"));
+        assertEquals("before\nclone\n", user.shell("pr-writer-2", "cat /notes/log"));
+        assertEquals("before\noriginal\n", user.shell("files-writer-2", "cat /notes/log; echo lost >>/notes/log; nc box 80 </dev/null"));
+        user.out("deployment restore files files@1");
+        assertEquals("before\noriginal\n", user.shell("files-writer-1", "cat /notes/log; nc box 80 </dev/null"));
+    }
+}
