@@ -10,7 +10,7 @@ export type Plan = Schemas["DeploymentsPlan"];
 /** The latest progress of each change that this page has started, by deployment. */
 export const rollouts = signal<Record<string, Plan | undefined>>({});
 
-function following(
+export function following(
   deployment: string,
   request: (values: Record<string, string>) => Promise<Schemas["ApiJobState"]>,
 ): Action["run"] {
@@ -122,7 +122,9 @@ export function actionsOf(summary: Schemas["DeploymentsSummary"]): (Action | fal
     {
       label: "Remove",
       title: `Remove ${deployment}`,
-      warning: "Its VMs, their disks and its history are deleted. Its volumes are kept. This cannot be undone.",
+      warning: summary.cloneOf
+        ? "The clone is deleted with its VMs, volumes, networks and snapshots. This cannot be undone."
+        : "Its VMs, their disks and its history are deleted. Its volumes are kept. This cannot be undone.",
       command: () => cli("deployment", "rm", "--force", deployment),
       run: () =>
         goAfter(finished(remove("/deployments/{deployment}", { deployment, force: true })), href("deployments")),

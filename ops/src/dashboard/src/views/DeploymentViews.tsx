@@ -1,4 +1,5 @@
 import { Button, Buttons } from "../actions/ActionUi";
+import { clone } from "../actions/deploymentSnapshots";
 import { actionsOf, rollBack, rollouts } from "../actions/deployments";
 import { get, type Schemas } from "../api/client";
 import { useData } from "../state/data";
@@ -9,6 +10,7 @@ import { Badge, Card, Empty, Link, Loaded, Loading, Meter, Notice, Page, Tabs } 
 import { type Tone, vmStatus } from "../ui/status";
 import { Table } from "../ui/Table";
 import { DeployForm } from "./DeployForm";
+import { DeploymentSnapshots } from "./DeploymentSnapshots";
 import { EventList } from "./EventList";
 import { Missing } from "./Missing";
 
@@ -28,6 +30,12 @@ function statusOf(summary: Summary): { label: string; tone: Tone } {
     return { label: `${summary.failing} failing`, tone: "bad" };
   }
   return summary.running > 0 ? { label: "deployed", tone: "good" } : { label: "stopped", tone: "off" };
+}
+
+function leadOf({ vms, memoryMib, cloneOf, expires }: Summary): string {
+  return [count(vms, "VM"), mib(memoryMib), cloneOf && `clone of ${cloneOf}`, expires && `expires ${time(expires)}`]
+    .filter(Boolean)
+    .join(" · ");
 }
 
 function example(): string {
@@ -222,13 +230,13 @@ export function DeploymentView({ name, tab }: { name: string; tab: string }) {
       title={name}
       parent={["Deployments", href("deployments")]}
       badge={summary && <Badge {...statusOf(summary)} />}
-      lead={summary && `${count(summary.vms, "VM")} · ${mib(summary.memoryMib)}`}
-      actions={summary && isOperator() && <Buttons actions={actionsOf(summary)} />}
+      lead={summary && leadOf(summary)}
+      actions={summary && isOperator() && <Buttons actions={[clone(name), ...actionsOf(summary)]} />}
     >
       <Tabs
         base={["deployments", name]}
         current={tab}
-        tabs={[["Overview", ""], isOperator() && ["File", "file"], ["History", "history"], ["Events", "events"]]}
+        tabs={[["Overview", ""], isOperator() && ["File", "file"], ["History", "history"], ["Snapshots", "snapshots"], ["Events", "events"]]}
       />
       <Loaded data={data}>
         {(details) =>
@@ -238,6 +246,8 @@ export function DeploymentView({ name, tab }: { name: string; tab: string }) {
             <File details={details} />
           ) : tab === "history" ? (
             <History details={details} />
+          ) : tab === "snapshots" ? (
+            <DeploymentSnapshots deployment={name} />
           ) : tab === "events" ? (
             <EventList name={name} />
           ) : (

@@ -117,6 +117,7 @@ class DashboardTest {
         deploy();
         migrate();
         updateAndRollBack();
+        snapshotAndClone();
         assertMarkupStaysText();
         assertOtherRoles();
         user.assertNoConsoleErrors();
@@ -203,6 +204,24 @@ class DashboardTest {
         user.confirm();
         user.awaitTask();
         assertEquals("32", admin.of("app-web-1", "memoryMib"));
+    }
+
+    private void snapshotAndClone() throws Exception {
+        user.go("deployments/app/snapshots");
+        user.press("Create");
+        user.confirm();
+        assertTrue(user.awaitTask().contains("Created app@1"));
+        page.await("td", "app@1");
+        user.assertSound();
+
+        page.click("td button", "Clone");
+        page.await("dialog .command", "stardust deployment clone app@1 app-copy");
+        user.confirm();
+        user.awaitTask();
+        user.go("deployments/app-copy");
+        page.await("main", "clone of app@1");
+        page.await(".meter", "3 of 3");
+        admin.out("deployment rm --force app-copy");
     }
 
     private void assertMarkupStaysText() throws Exception {

@@ -27,7 +27,7 @@ class DashboardViewsTest {
     private static final String LISTS =
             "map deployments deploy vms hosts hosts/node-1 hosts/node-2/drain rebalance events storage images volumes networks secrets tokens";
     private static final String DETAILS =
-            "vms/shop-db vms/shop-db/snapshots vms/shop-db/events vms/tools/logs vms/tools/terminal deployments/shop deployments/shop/file deployments/shop/history";
+            "vms/shop-db vms/shop-db/snapshots vms/shop-db/events vms/tools/logs vms/tools/terminal deployments/shop deployments/shop/file deployments/shop/history deployments/shop/snapshots";
     private static final String SHOP =
             """
             name: shop

@@ -1,0 +1,132 @@
+// The actions that snapshot, restore and clone whole deployments.
+import { finished, post, remove, type Schemas } from "../api/client";
+import { cli, option } from "../ui/format";
+import { type Action, type Field, silently } from "./action";
+import { following, type Plan } from "./deployments";
+
+export type Snapshot = Schemas["DeploymentSnapshotsSnapshot"];
+
+const NO_MEMORY: Field = { name: "noMemory", label: "Save only disks and volumes, as after a power cut", kind: "check" };
+
+function duration(name: string, label: string, none: string, times: [seconds: number, label: string][]): Field {
+  return { name, label, choices: [["", none], ...times.map(([s, text]): [string, string] => [String(s), text])] };
+}
+
+function seconds(value: string | undefined): string | undefined {
+  return value ? `${value}s` : undefined;
+}
+
+function numberOf(value: string | undefined): number | undefined {
+  return value ? Number(value) : undefined;
+}
+
+export function createSnapshot(deployment: string): Action {
+  return {
+    label: "Snapshot",
+    title: `Create a snapshot of ${deployment}`,
+    fields: [{ name: "message", label: "Description" }, NO_MEMORY],
+    command: ({ message, noMemory }) =>
+      cli("deployment", "snapshot", deployment, option("--message", message), !!noMemory && "--no-memory"),
+    run: async ({ message, noMemory }) => {
+      const request = { message: message || undefined, memory: !noMemory };
+      const { name, notes = [] } = await finished<Snapshot>(
+        post("/deployments/{deployment}/snapshots", { deployment }, request),
+      );
+      return [`Created ${name}.`, ...notes].join("\n");
+    },
+  };
+}
+
+export function schedule(deployment: string): Action {
+  return {
+    label: "Schedule",
+    title: `Take snapshots of ${deployment} regularly`,
+    fields: [
+      {
+        ...duration("every", "Interval", "never", [
+          [3_600, "1 hour"],
+          [21_600, "6 hours"],
+          [86_400, "1 day"],
+        ]),
+        initial: "86400",
+      },
+      { name: "keep", label: "Snapshots to keep", kind: "number", initial: "7" },
+      NO_MEMORY,
+    ],
+    command: ({ every, keep, noMemory }) =>
+      cli(
+        ["deployment", "schedule", deployment],
+        option("--every", seconds(every) ?? "never"),
+        option("--keep", keep),
+        !!noMemory && "--no-memory",
+      ),
+    run: ({ every, keep, noMemory }) =>
+      silently(
+        post(
+          "/deployments/{deployment}/snapshot-schedule",
+          { deployment },
+          { everyS: Number(every), keep: numberOf(keep), memory: !noMemory },
+        ),
+      ),
+  };
+}
+
+/** Clones a snapshot, or the running deployment if there is no number. */
+export function clone(deployment: string, snapshot?: number): Action {
+  const source = snapshot ? `${deployment}@${snapshot}` : deployment;
+  return {
+    label: "Clone",
+    title: `Clone ${source}`,
+    reports: true,
+    fields: [
+      { name: "name", label: "Name of the clone", initial: `${deployment}-copy`, required: true },
+      duration("ttl", "Remove it with its volumes after", "never", [
+        [3_600, "1 hour"],
+        [86_400, "1 day"],
+        [604_800, "1 week"],
+      ]),
+      duration("idle", "Put it to sleep when it is idle for", "never", [
+        [600, "10 minutes"],
+        [3_600, "1 hour"],
+      ]),
+      { name: "noMemory", label: "Boot the VMs from their disks", kind: "check" },
+      { name: "egress", label: "Let it reach the outside, with the original's credentials", kind: "check" },
+    ],
+    command: ({ name, ttl, idle, noMemory, egress }) =>
+      cli(
+        ["deployment", "clone", source, name || "NAME"],
+        option("--ttl", seconds(ttl)),
+        option("--idle-timeout", seconds(idle)),
+        !!noMemory && "--no-memory",
+        !!egress && "--allow-egress",
+      ),
+    run: async ({ name = "", ttl, idle, noMemory, egress }, progress) => {
+      const request = { name, snapshot, ttlS: numberOf(ttl), idleS: numberOf(idle), memory: !noMemory, egress: !!egress };
+      const { news } = await finished<Plan>(post("/deployments/{deployment}/clone", { deployment }, request), (_, plan) =>
+        progress(plan?.news?.at(-1) ?? ""),
+      );
+      return news?.join("\n");
+    },
+  };
+}
+
+export function restore({ name, deployment = "", number }: Snapshot): Action {
+  return {
+    label: "Restore",
+    title: `Restore ${deployment} to ${name}`,
+    warning:
+      "All its VMs and volumes return to the snapshot, and lose their later writes. The present state is saved as another snapshot first.",
+    command: () => cli("deployment", "restore", deployment, name),
+    run: following(deployment, () => post("/deployments/{deployment}/restore", { deployment }, { snapshot: number })),
+  };
+}
+
+export function removeSnapshot({ name, deployment = "", number }: Snapshot): Action {
+  return {
+    label: "Remove",
+    title: `Remove snapshot ${name}`,
+    warning: "This cannot be undone.",
+    command: () => cli("deployment", "rm", name),
+    run: () => silently(remove("/deployments/{deployment}/snapshots/{number}", { deployment, number: String(number) })),
+  };
+}
