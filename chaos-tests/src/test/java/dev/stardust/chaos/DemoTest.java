@@ -54,8 +54,8 @@ class DemoTest {
     private static final String LOST_SHOWN = "the killed host's VMs are shown as lost";
     private static final int CLAIMS = 13;
 
-    /** Only root gets the cluster network, and its claim. */
-    private static final int CLAIMS_OF_LINUX = System.getProperty("user.name").equals("root") ? 5 : 4;
+    /** Only root gets the cluster network, and its claims. */
+    private static final int CLAIMS_OF_LINUX = System.getProperty("user.name").equals("root") ? 6 : 4;
 
     private static final int DEMO_TIMEOUT_S = 900;
     private static final int TIMEOUT_MS = 30_000;

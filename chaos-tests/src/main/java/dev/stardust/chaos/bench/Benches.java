@@ -1,5 +1,7 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.bench.network.ClonesCommand;
+
 import dev.stardust.chaos.bench.dashboard.DashboardCommand;
 import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.disks.DisksCommand;
@@ -20,6 +22,7 @@ public final class Benches {
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
         all.put("cli", new CliCommand());
+        all.put("clones", new ClonesCommand());
         all.put("cluster", new ClusterCommand());
         all.put("copy", new CopyCommand());
         all.put("dashboard", new DashboardCommand());

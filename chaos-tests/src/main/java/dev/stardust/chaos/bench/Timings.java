@@ -25,7 +25,7 @@ public final class Timings {
         return ms;
     }
 
-    void add(String what, double ms) {
+    public void add(String what, double ms) {
         tookMs.computeIfAbsent(what, none -> new ArrayList<>()).add(ms);
     }
 

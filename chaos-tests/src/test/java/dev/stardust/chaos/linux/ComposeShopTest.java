@@ -41,7 +41,7 @@ class ComposeShopTest {
             user = hosts.start();
             SmallKernel.buildBusybox(cli());
             user.out("cluster set rebalance off");
-            ShopImages.serve(images, hosts, user);
+            ShopImages.serve(images, user.nodes().folder(), registry -> hosts.serveOn("node-1", registry));
             setPassword("first password");
             deploy(runtime, "Hello");
             assertTakesOrders("the deploy");

@@ -28,7 +28,7 @@ class DashboardShopTest {
             Operator admin = hosts.start();
             SmallKernel.buildBusybox(Cli.of(admin.nodes(), admin.at()));
             admin.out("cluster set rebalance off");
-            ShopImages.serve(images, hosts, admin);
+            ShopImages.serve(images, admin.nodes().folder(), registry -> hosts.serveOn("node-1", registry));
             try (DashboardUser opened = new DashboardUser(admin.at())) {
                 user = opened;
                 user.signIn(admin);

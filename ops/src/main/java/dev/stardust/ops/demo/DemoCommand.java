@@ -13,7 +13,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Run a self-checking demo on a local three-node cluster.",
-            "The demo starts Linux VMs and migrates one while it serves requests. It then starts small"
+            "The demo starts Linux VMs, migrates one while it serves requests, and clones them all. It then starts small"
                     + " test guests, migrates one, kills processes and verifies the results."
         },
         footer = {"stardust demo", "stardust demo --keep --moves 5"})

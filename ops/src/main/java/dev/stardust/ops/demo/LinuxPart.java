@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
  */
 final class LinuxPart implements AutoCloseable {
     /** The number of steps that {@link LinuxShow} prints. */
-    static final int STEPS = 4;
+    static final int STEPS = 5;
 
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final long IMAGE_BYTES = 256L << 20;

@@ -92,7 +92,10 @@ public final class LinuxShow {
         show.importImage(Path.of(args[4]), Path.of(args[5]));
         show.deploy();
         show.move();
-        LinuxPart.write(Path.of(args[6]), new LinuxPart.Shown(show.claims()));
+        List<Claim> claims = show.claims();
+        show.cloneDeployment().ifPresent(claims::add);
+        steps.end();
+        LinuxPart.write(Path.of(args[6]), new LinuxPart.Shown(claims));
         System.exit(0);
     }
 
@@ -223,6 +226,20 @@ public final class LinuxShow {
         steps.end();
     }
 
+    private Optional<Claim> cloneDeployment() {
+        steps.begin("Cloning the running deployment with its memory and data");
+        if (network != DemoNetwork.CLUSTER) {
+            steps.print("skipped: a clone needs a cluster network, which needs root");
+            return Optional.empty();
+        }
+        return Optional.of(new CloneStep(client(), steps).run());
+    }
+
+    private StardustClient client() {
+        Member node = cluster.members().get(0);
+        return StardustClient.of(node.address() + ":" + node.portBase(), cluster.tokenFile());
+    }
+
     private List<Claim> claims() {
         Map<String, String> placed = ready();
         List<String> wrong = new ArrayList<>();
@@ -280,10 +297,8 @@ public final class LinuxShow {
         if (client.isEmpty()) {
             return Claim.of(claim, List.of("no Linux VM is ready on another host"), "");
         }
-        Member node = cluster.members().get(0);
         String url = "http://" + SERVER + "/page";
-        ExecResult fetched = StardustClient.of(node.address() + ":" + node.portBase(), cluster.tokenFile())
-                .exec(client.get(), "wget", "-qO-", url);
+        ExecResult fetched = client().exec(client.get(), "wget", "-qO-", url);
         return Claim.of(
                 claim,
                 fetched.stdout().equals(page())

@@ -1,0 +1,53 @@
+package dev.stardust.chaos.bench;
+
+import dev.stardust.chaos.External;
+import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.ops.build.BuildCache;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
+/** The images of {@code examples/shop}, in a registry on a host's loopback address. Internal: not part of the supported API. */
+public final class ShopImages {
+    public static final Path PROJECT = Installation.home().toAbsolutePath().resolve("examples/shop");
+
+    private ShopImages() {}
+
+    /** Returns their directory, which is cached. */
+    public static Path build() throws IOException {
+        Path script = PROJECT.resolve("build-images.sh");
+        Path images = BuildCache.folder()
+                .resolve("shop-" + Sha256.of(Files.readString(script)).substring(0, 8));
+        External.run(1200, List.of(script.toString(), images.toString()));
+        return images;
+    }
+
+    /** Starts a command on the host, and ends it later. */
+    public interface Server {
+        void start(String... command) throws IOException;
+    }
+
+    /** Waits until the registry has the images. Its log goes to {@code folder}. */
+    public static void serve(Path images, Path folder, Server host) throws IOException {
+        Path log = Files.createFile(folder.resolve("registry.log"));
+        host.start(
+                "sh",
+                "-c",
+                "exec \"$0\" \"$1\" >\"$2\" 2>&1",
+                PROJECT.resolve("serve-images.sh").toString(),
+                images.toString(),
+                log.toString());
+        LocalCluster.await("the registry has the images", 600_000, () -> {
+            try {
+                return Files.readString(log).contains("serving the images");
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+}
