@@ -23,7 +23,7 @@ function statusOf(summary: Summary): { label: string; tone: Tone } {
   if (summary.status) {
     return {
       label: summary.status,
-      tone: summary.status === "halted" ? "bad" : summary.status === "held" ? "warn" : "busy",
+      tone: ["halted", "restore failed"].includes(summary.status) ? "bad" : summary.status === "held" ? "warn" : "busy",
     };
   }
   if (summary.failing) {

@@ -1,11 +1,10 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.chaos.bench.network.ClonesCommand;
-
 import dev.stardust.chaos.bench.dashboard.DashboardCommand;
 import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.disks.DisksCommand;
 import dev.stardust.chaos.bench.migrate.MigrateCommand;
+import dev.stardust.chaos.bench.network.ClonesCommand;
 import dev.stardust.chaos.bench.network.NetworkCommand;
 import dev.stardust.chaos.bench.sizes.SizesCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;

@@ -1,11 +1,10 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.launch.Installation;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.build.BuildCache;
-
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -131,6 +131,17 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    void nothingUnsavedIsLost() throws Exception {
+        deployWithData("- {name: tool, " + VM + "}\n");
+        user.out("deployment snapshot shop");
+        user.with("deploy", shop("old", "")).ok();
+        user.type("deployment restore shop shop@1").refused(6, "the disks of VM tool");
+        user.out("deployment clone shop@1 pr");
+        user.out("deployment rm --force shop");
+        user.type("deployment clone pr shop").refused(4, "still has snapshots");
+    }
+
+    @Test
     void scheduledSnapshotsKeepOnlyTheNewest() throws Exception {
         deployWithData("");
         user.out("deployment snapshot shop");

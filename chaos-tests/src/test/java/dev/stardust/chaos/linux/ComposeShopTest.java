@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.bench.ShopImages;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,6 +5,7 @@ import static dev.stardust.chaos.linux.DashboardUser.tile;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.bench.ShopImages;
 import dev.stardust.chaos.browser.Browser;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Path;

@@ -1,24 +1,23 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Timeout;
-import java.util.List;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.AfterAll;
-import dev.stardust.chaos.Operator;
-import org.junit.jupiter.api.AfterEach;
-import java.util.concurrent.FutureTask;
-import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.demo.LocalCluster;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
 
 @Tag("soak")
 @Tag("linux-portable")
@@ -27,7 +26,8 @@ import org.junit.jupiter.api.Test;
 class DeploymentCloneSoakTest {
     private static final int ROUNDS = 10;
 
-    private static final String FILES = """
+    private static final String FILES =
+            """
             name: files
             network: files
             prefix: true
@@ -93,6 +93,18 @@ class DeploymentCloneSoakTest {
     }
 
     @Test
+    void anIdleCloneSleepsUntilARequest() throws Exception {
+        deployBank();
+        user.shell("bank-a", "echo original >/data/owner");
+        user.out("deployment clone bank idle --idle-timeout 10s --port 8080=8081");
+        List<String> idle = List.of("idle-a", "idle-b", "idle-c");
+        LocalCluster.await("the clone sleeps", Operator.LIMIT_MS, () -> idle.stream()
+                .allMatch(vm -> user.of(vm, "state").equals("sleeping")));
+        assertEquals("original\n", hosts.on("node-3", "timeout 50 busybox nc 127.0.0.1 8081 </dev/null"));
+        idle.forEach(vm -> user.await("/vms/" + vm, "state", "running"));
+    }
+
+    @Test
     void snapshotsWithoutTheBarrierFailTheAudit() throws Exception {
         Bank bank = deployBank();
         List<String> vms = List.of("bank-a", "bank-b", "bank-c");
@@ -104,7 +116,8 @@ class DeploymentCloneSoakTest {
             user.out("snapshot restore " + vm + " " + vm + "-alone --forget");
         }
         Throwable failure = assertThrows(Throwable.class, () -> bank.audit(60_000));
-        assertTrue(failure.getMessage().matches("(?s).*(money arrives|the total of|\\[1, 1, 1\\]).*"), failure.toString());
+        assertTrue(
+                failure.getMessage().matches("(?s).*(money arrives|the total of|\\[1, 1, 1\\]).*"), failure.toString());
     }
 
     /** The delays spread the deaths over the steps. */
@@ -114,15 +127,19 @@ class DeploymentCloneSoakTest {
         user.out("deployment snapshot bank");
         for (int delayMs : List.of(300, 1_200, 2_500)) {
             for (String command : List.of("deployment snapshot bank", "deployment restore bank bank@1 --forget")) {
-                Member leader = user.nodes().member(user.get("/cluster").path("leader").asText());
+                Member leader =
+                        user.nodes().member(user.get("/cluster").path("leader").asText());
                 Operator other = user.at(leader.name().equals("node-1") ? "node-2" : "node-1");
                 FutureTask<Cli.Answer> running = new FutureTask<>(() -> other.type(command));
                 Background.shared().run("command", running);
                 Thread.sleep(delayMs);
                 LocalCluster.killNode(leader);
                 user.startNode(leader);
-                System.out.println(command + ", " + delayMs + " ms: " + running.get().err().strip());
-                LocalCluster.await("no restore is unfinished", Operator.LIMIT_MS, () -> !user.get("/deployments").toString().contains("restoring"));
+                System.out.println(
+                        command + ", " + delayMs + " ms: " + running.get().err().strip());
+                LocalCluster.await("no restore is unfinished", Operator.LIMIT_MS, () -> !user.get("/deployments")
+                        .toString()
+                        .contains("restoring"));
                 bank.audit();
             }
         }
@@ -135,9 +152,13 @@ class DeploymentCloneSoakTest {
         user.shell("files-writer-1", "echo before >/notes/log; echo memory >/dev/shm/kept");
         user.out("deployment clone files pr");
         user.shell("pr-box", "echo clone >>/pages/index");
-        assertEquals("memory\noriginal\nclone\n", user.shell("pr-writer-1", "echo clone >>/notes/log; cat /dev/shm/kept; nc box 80 </dev/null"));
+        assertEquals(
+                "memory\noriginal\nclone\n",
+                user.shell("pr-writer-1", "echo clone >>/notes/log; cat /dev/shm/kept; nc box 80 </dev/null"));
         assertEquals("before\nclone\n", user.shell("pr-writer-2", "cat /notes/log"));
-        assertEquals("before\noriginal\n", user.shell("files-writer-2", "cat /notes/log; echo lost >>/notes/log; nc box 80 </dev/null"));
+        assertEquals(
+                "before\noriginal\n",
+                user.shell("files-writer-2", "cat /notes/log; echo lost >>/notes/log; nc box 80 </dev/null"));
         user.out("deployment restore files files@1");
         assertEquals("before\noriginal\n", user.shell("files-writer-1", "cat /notes/log; nc box 80 </dev/null"));
     }

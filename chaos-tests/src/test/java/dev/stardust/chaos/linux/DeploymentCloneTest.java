@@ -6,8 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -57,13 +55,6 @@ class DeploymentCloneTest {
             user.out("migrate pr-a --to " + (user.of("pr-a", "host").equals("node-1") ? "node-2" : "node-1"));
             assertEquals("clone\n", user.shell("pr-c", "ip neigh flush dev eth0 >/dev/null; nc a 80 </dev/null"));
             copy.audit();
-
-            user.out("deployment clone bank@1 idle --idle-timeout 10s --port 8080=8081");
-            List<String> idle = List.of("idle-a", "idle-b", "idle-c");
-            LocalCluster.await("the clone sleeps", Operator.LIMIT_MS, () -> idle.stream()
-                    .allMatch(vm -> user.of(vm, "state").equals("sleeping")));
-            assertEquals("original\n", hosts.on("node-3", "timeout 50 busybox nc 127.0.0.1 8081 </dev/null"));
-            idle.forEach(vm -> user.await("/vms/" + vm, "state", "running"));
         }
     }
 }

@@ -61,9 +61,6 @@ import java.util.stream.Stream;
  * Each step skips the objects that exist, so an interrupted restore can be repeated. Blocks.
  */
 public final class BackupRestorer {
-    /** The setting that names the backup whose restore has not finished. */
-    private static final String STARTED = "restored-backup";
-
     private static final String SUBNET = Kind.SETTINGS.key(ClusterSetting.NETWORK_SUBNET.label());
     private static final String NETWORK_ENCRYPTION = Kind.SETTINGS.key(ClusterSetting.NETWORK_ENCRYPTION.label());
     private static final String RESERVE = Kind.SETTINGS.key(ClusterSetting.RESERVE.label());
@@ -160,7 +157,7 @@ public final class BackupRestorer {
 
     /** Only the same restore may skip the objects that exist. */
     private String startedSetting() {
-        return only == null ? STARTED : STARTED + "-" + Sha256.of(Json.write(only));
+        return only == null ? Kind.RESTORED_BACKUP : Kind.RESTORED_BACKUP + "-" + Sha256.of(Json.write(only));
     }
 
     /** Refuses a restore that cannot even begin. */

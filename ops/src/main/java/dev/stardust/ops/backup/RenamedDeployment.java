@@ -53,6 +53,7 @@ final class RenamedDeployment {
                 .forEach(key -> entries.put(key, original.entries().get(key)));
         entries.put(Kind.DEPLOYMENTS.key(name), original.entries().get(Kind.DEPLOYMENTS.key(oldName)));
         Optional.ofNullable(original.entries().get(Kind.SCHEDULES.key(oldName)))
+                .filter(jobs -> !original.entries().containsKey(Kind.CLONES.key(oldName))) // A clone's jobs are off.
                 .ifPresent(value -> entries.put(Kind.SCHEDULES.key(name), value));
         warnings.addAll(original.warnings());
         if (!original.keys(Kind.MEMORIES).isEmpty()) {

@@ -130,7 +130,6 @@ public final class Preparation {
         });
     }
 
-    /** Returns whether the cluster has the image afterwards. */
     /** The file may give a built image the name that the original of a clone uses. */
     private void keepBuildsPrivate() {
         String prefix = compose.name() + "-";
@@ -145,6 +144,7 @@ public final class Preparation {
         }
     }
 
+    /** Returns whether the cluster has the image afterwards. */
     private boolean provideByBuild(ServiceImage image) throws IOException {
         image.rename(cluster.withPrefix(image.name()));
         boolean exists = cluster.seek(image.name(), false).image() != null;

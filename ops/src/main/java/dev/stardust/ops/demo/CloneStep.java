@@ -2,7 +2,6 @@ package dev.stardust.ops.demo;
 
 import dev.stardust.ops.client.ExecResult;
 import dev.stardust.ops.client.StardustClient;
-
 import java.util.ArrayList;
 import java.util.List;
 
@@ -11,7 +10,8 @@ record CloneStep(StardustClient client, Steps steps) {
     private static final String CLONE = "preview";
 
     Claim run() {
-        client.exec("web", "sh", "-c", "echo before >/www/note; echo memory >/dev/shm/note").requireSuccess();
+        client.exec("web", "sh", "-c", "echo before >/www/note; echo memory >/dev/shm/note")
+                .requireSuccess();
         String snapshot = client.snapshotDeployment("linux");
         steps.print("saved all VMs as " + snapshot);
         client.cloneDeployment(snapshot, CLONE, null).forEach(vm -> steps.print(vm.name() + " runs on " + vm.host()));
@@ -30,7 +30,8 @@ record CloneStep(StardustClient client, Steps steps) {
     private void expect(String vm, String note, List<String> wrong) {
         ExecResult page = client.exec(vm, "wget", "-qO-", "http://web/note");
         if (!page.stdout().equals(note)) {
-            wrong.add(vm + " fetched '" + page.stdout().strip() + "' " + page.stderr().strip());
+            wrong.add(vm + " fetched '" + page.stdout().strip() + "' "
+                    + page.stderr().strip());
         }
     }
 }

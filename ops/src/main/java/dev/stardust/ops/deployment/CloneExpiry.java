@@ -24,7 +24,7 @@ public final class CloneExpiry implements AutoCloseable {
         lane.every(POLL_MS, "removing the expired clones", () -> member.get().ifPresent(CloneExpiry::removeExpired));
     }
 
-    /** What a removal needs. */
+    /** The services that remove a clone. */
     public record Services(Catalog catalog, EventLog events, Supplier<DeploymentChanges> changes) {}
 
     private static void removeExpired(Services services) {
@@ -49,6 +49,9 @@ public final class CloneExpiry implements AutoCloseable {
     }
 
     static List<String> expired(Picture picture) {
+        if (!picture.namesUnder(Kind.SETTINGS, Kind.RESTORED_BACKUP).isEmpty()) {
+            return List.of(); // The restore would add the remaining VMs of a removed clone.
+        }
         return picture.all(Kind.CLONES).entrySet().stream()
                 .filter(each -> each.getValue().expires() != null
                         && Instant.parse(each.getValue().expires()).isBefore(Instant.now()))

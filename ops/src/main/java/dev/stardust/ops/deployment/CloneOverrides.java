@@ -3,6 +3,7 @@ package dev.stardust.ops.deployment;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.input.SpecParser;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -31,7 +32,7 @@ final class CloneOverrides {
     private CloneOverrides() {}
 
     /** Returns the revision unchanged unless it is deployed to a clone. */
-    static Revision forDeploy(Picture picture, Revision given, String text) {
+    static Revision forDeploy(Picture picture, Revision given, String text, Caller caller) {
         if (picture.all(Kind.CLONES).isEmpty()) {
             return given;
         }
@@ -45,13 +46,20 @@ final class CloneOverrides {
                         text,
                         name,
                         last.cloned(),
-                        given.overridesOrNone().ports())))
+                        given.overridesOrNone().ports(),
+                        caller)))
                 .orElse(given);
     }
 
     /** @param chosen the user's host port for some ports of the file */
     static DeployOverrides completed(
-            Picture picture, Revision file, String text, String name, CloneSettings had, Map<Integer, Integer> chosen) {
+            Picture picture,
+            Revision file,
+            String text,
+            String name,
+            CloneSettings had,
+            Map<Integer, Integer> chosen,
+            Caller caller) {
         String network = file.overridesOrNone().network();
         DeploymentSpec plain =
                 SpecParser.parse(file.file(), text, file.counts(), new DeployOverrides(null, null, network));
@@ -72,7 +80,7 @@ final class CloneOverrides {
         ports.putAll(chosen);
         for (int port : inFile) {
             if (!ports.containsKey(port)) {
-                ports.put(port, freePort(picture, name + port, Set.copyOf(ports.values())));
+                ports.put(port, freePort(picture, name + port, Set.copyOf(ports.values()), caller));
             }
         }
         Set<Integer> exposed = new TreeSet<>(had.exposed());
@@ -82,14 +90,17 @@ final class CloneOverrides {
     }
 
     /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */
-    private static int freePort(Picture picture, String seed, Set<Integer> taken) {
-        return IntStream.range(0, PORTS)
-                .map(step -> FIRST_PORT + Math.floorMod(Sha256.of(seed).hashCode() % PORTS + step, PORTS))
+    private static int freePort(Picture picture, String seed, Set<Integer> taken, Caller caller) {
+        int start = Sha256.of(seed).hashCode() % PORTS;
+        IntStream preferred = IntStream.range(0, PORTS).map(step -> FIRST_PORT + Math.floorMod(start + step, PORTS));
+        return IntStream.concat(preferred, IntStream.range(1 << 10, 1 << 16))
+                .filter(port -> caller.isAdministrator() || caller.grants().allowsPort(port))
                 .filter(port -> !taken.contains(port) && !isPublished(picture, port) && canListen(port))
                 .findFirst()
-                .orElseThrow(() -> new ClusterException(
-                        ErrorCode.REFUSED,
-                        "no port from " + FIRST_PORT + " on is free for the clone: choose its ports with --port"));
+                .orElseThrow(
+                        () -> new ClusterException(
+                                ErrorCode.REFUSED,
+                                "no port that this token may use is free for the clone: ask an administrator for a token with more ports (--allow-ports)"));
     }
 
     private static boolean isPublished(Picture picture, int port) {

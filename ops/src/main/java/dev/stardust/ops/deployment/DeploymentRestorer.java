@@ -19,8 +19,10 @@ import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SaveRestrictions;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.CloneSettings;
 import dev.stardust.vm.spec.DeployOverrides;
@@ -72,6 +74,7 @@ public record DeploymentRestorer(
         if (picture.index().vmsOf(deployment).isEmpty() && volumes.isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
+        requireSavable(picture, wanted);
         return snapshots
                 .take(
                         deployment,
@@ -91,6 +94,25 @@ public record DeploymentRestorer(
                 });
     }
 
+    /** A snapshot includes only the VMs of the current revision. */
+    private static void requireSavable(Picture picture, RestorePlan.Wanted wanted) {
+        Map.Entry<Integer, Revision> current =
+                Revision.all(picture, wanted.deployment()).lastEntry();
+        for (VmEntry vm : wanted.vms()) {
+            String name = vm.spec().name();
+            if (current != null
+                    && current.getValue().packed() != null
+                    && picture.vms().containsKey(name)
+                    && !current.getValue().vmNames().test(name)) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "the restore would replace the disks of VM " + name
+                                + ", which cannot be saved first because it is no longer in the file. Save it with 'stardust snapshot create "
+                                + name + "' if you need them, and remove it with 'stardust rm " + name + "'");
+            }
+        }
+    }
+
     public CompletionStage<Plan> clone(String deployment, DeploymentSnapshots.Clone request, Job job) {
         String name = request.name();
         Names.require("a deployment", name);
@@ -105,8 +127,12 @@ public record DeploymentRestorer(
         List<String> news = new CopyOnWriteArrayList<>();
         return catalog.get().holding(() -> sourceOf(deployment, request, memory, news, job)
                 .thenCompose(snapshot -> catalog.get().current().thenCompose(picture -> {
-                    Revision file =
-                            cloned(picture, fileOf(picture, snapshot, "clone of " + snapshot), deployment, request);
+                    Revision file = cloned(
+                            picture,
+                            fileOf(picture, snapshot, "clone of " + snapshot),
+                            deployment,
+                            request,
+                            job.caller());
                     String expires = request.ttlS() == null
                             ? null
                             : Instant.now()
@@ -133,11 +159,24 @@ public record DeploymentRestorer(
                         ErrorCode.CONFLICT,
                         "the name " + request.name() + " is taken: choose another name for the clone");
             }
+            if (!DeploymentSnapshot.all(picture, request.name()).isEmpty()) {
+                // They would be removed with the clone.
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "an earlier deployment named " + request.name()
+                                + " still has snapshots: choose another name for the clone");
+            }
             if (request.snapshot() != null) {
                 return CompletableFuture.completedStage(DeploymentSnapshot.name(deployment, request.snapshot()));
             }
-            DeploymentSnapshotter.members(picture, deployment);
-            parse(cloned(picture, Revision.all(picture, deployment).lastEntry().getValue(), deployment, request));
+            DeploymentSnapshotter.members(picture, deployment)
+                    .forEach(vm -> SpecRights.requireSourceVm(job.caller(), picture, vm));
+            parse(cloned(
+                    picture,
+                    Revision.all(picture, deployment).lastEntry().getValue(),
+                    deployment,
+                    request,
+                    job.caller()));
             return snapshots
                     .take(
                             deployment,
@@ -152,7 +191,8 @@ public record DeploymentRestorer(
         });
     }
 
-    private static Revision cloned(Picture picture, Revision file, String original, DeploymentSnapshots.Clone request) {
+    private static Revision cloned(
+            Picture picture, Revision file, String original, DeploymentSnapshots.Clone request, Caller caller) {
         CloneSettings earlier = file.overridesOrNone().cloned();
         List<String> originals = Stream.concat(
                         Stream.ofNullable(earlier).flatMap(had -> had.originals().stream()), Stream.of(original))
@@ -165,7 +205,8 @@ public record DeploymentRestorer(
                 request.name(),
                 new CloneSettings(originals, Boolean.TRUE.equals(request.egress()), Map.of(), Set.of()),
                 DeployOverrides.parse(null, Objects.requireNonNullElse(request.ports(), List.of()))
-                        .ports()));
+                        .ports(),
+                caller));
     }
 
     private static Revision fileOf(Picture picture, String snapshot, String note) {
@@ -185,6 +226,9 @@ public record DeploymentRestorer(
         DeploymentSpec target = parse(file);
         return resolver.resolved(target, target.name(), "", null, file, caller).thenApply(resolved -> {
             Picture picture = resolved.picture();
+            DeploymentSnapshot.require(picture, snapshot)
+                    .vms()
+                    .forEach(member -> SpecRights.requireSource(caller, picture, member.snapshot()));
             DeploymentSpec original = parse(fileOf(picture, snapshot, ""));
             RestorePlan.Wanted wanted = new SnapshotVms(picture, snapshot, original, target, resolved.vms(), memory)
                     .wanted(target, file, cloned);
@@ -222,11 +266,22 @@ public record DeploymentRestorer(
                                                 .filter(stored -> stored.id()
                                                         .equals(decision.decided()
                                                                 .id()))
+                                                .filter(stored -> !stored.hasFailed())
                                                 .isPresent(),
                                         stored ->
                                                 "the leader went down. The next leader finishes the work: see 'stardust deployment ls'"))
                 .thenCompose(done -> views.get(deployment))
                 .thenApply(details -> {
+                    if (catalog.get()
+                            .now()
+                            .find(Kind.RESTORES, deployment)
+                            .filter(RestoreEntry::hasFailed)
+                            .isPresent()) {
+                        throw new ClusterException(
+                                ErrorCode.REFUSED,
+                                "the next leader could not finish the restore of " + deployment
+                                        + ": restore it again to see the cause");
+                    }
                     if (wanted.cloned() != null) {
                         portsOf(wanted).forEach(line -> report(deployment, news, line, job));
                     }

@@ -55,8 +55,8 @@ public record DeploymentService(
     }
 
     /** Returns the revision with the options that its deployment needs if that is a clone. */
-    public Revision completed(Revision revision, String text) {
-        return CloneOverrides.forDeploy(catalog.get().now(), revision, text);
+    public Revision completed(Revision revision, String text, Caller caller) {
+        return CloneOverrides.forDeploy(catalog.get().now(), revision, text, caller);
     }
 
     /** With {@code keeps}, the plan is stored for {@link #apply}. */

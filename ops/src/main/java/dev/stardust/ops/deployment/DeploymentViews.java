@@ -64,7 +64,7 @@ public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
                         .filter(status::isUpToDate)
                         .count(),
                 picture.find(Kind.RESTORES, name).isPresent()
-                        ? "restoring"
+                        ? picture.all(Kind.RESTORES).get(name).hasFailed() ? "restore failed" : "restoring"
                         : status.rollout() == null
                                 ? null
                                 : status.rollout().state().label(),

@@ -4,6 +4,7 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Encryption;
@@ -63,6 +64,11 @@ public final class RequestDescriptions {
             Map.entry(Encryption.IMPORT, "import the cluster key"),
             Map.entry(Deployments.QUOTA, "set or show the quota of deployment %s"),
             Map.entry(Deployments.REMOVE, "remove deployment %s"),
+            Map.entry(DeploymentSnapshots.TAKE, "take a snapshot of deployment %s"),
+            Map.entry(DeploymentSnapshots.REMOVE, "remove a snapshot of deployment %s"),
+            Map.entry(DeploymentSnapshots.SCHEDULE, "schedule the snapshots of deployment %s"),
+            Map.entry(DeploymentSnapshots.RESTORE, "restore deployment %s to a snapshot"),
+            Map.entry(DeploymentSnapshots.CLONE, "clone deployment %s"),
             Map.entry(Distribution.DESCRIBE, "publish image %s"),
             Map.entry(Distribution.PULL, "pull a published image"),
             Map.entry(Images.TAG, "tag image %s"),

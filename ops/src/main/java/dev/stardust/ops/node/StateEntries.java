@@ -95,6 +95,8 @@ record StateEntries(Map<String, String> values, long revision) {
         List<Kind<?>> living = List.of(
                 Kind.HOSTS,
                 Kind.DEPLOYMENTS,
+                Kind.CLONES,
+                Kind.ADDRESS_SWAPS,
                 Kind.VMS,
                 Kind.PLACEMENTS,
                 Kind.ARRIVALS,
@@ -119,8 +121,12 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.SHUTDOWNS,
                 Kind.ROLLOUTS,
                 Kind.ROLLOUT_STEPS,
+                Kind.RESTORES,
                 Kind.GUARDS);
-        return without(key -> isOf(key, outdated))
+        // An ordinary deployment may have the name of a former clone.
+        return without(key -> isOf(key, outdated)
+                        || newer.has(Kind.DEPLOYMENTS, Kind.CLONES, key)
+                        || newer.has(Kind.DEPLOYMENTS, Kind.ADDRESS_SWAPS, key))
                 .with(newer, living)
                 .with(
                         newer.without(key -> !key.equals(subnet) && !key.equals(Kind.SETTINGS.key(Mirrors.ERA))),
@@ -151,8 +157,6 @@ record StateEntries(Map<String, String> values, long revision) {
                                 Kind.ROLLOUTS,
                                 Kind.ROLLOUT_STEPS,
                                 Kind.RESTORES,
-                                Kind.CLONES,
-                                Kind.ADDRESS_SWAPS,
                                 Kind.DRAINS,
                                 Kind.SHUTDOWNS,
                                 Kind.LABELS,

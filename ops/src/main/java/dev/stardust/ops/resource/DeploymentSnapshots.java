@@ -27,7 +27,7 @@ public final class DeploymentSnapshots {
                     "/deployments/{deployment}/snapshot-schedule",
                     Schedule.class,
                     Schedule.class,
-                    "Take snapshots of a deployment regularly. An interval of 0 ends the schedule.")
+                    "Take snapshots of a deployment regularly. An interval of 0 stops the schedule.")
             .forOperators();
 
     public static final Operation<Restore, Plan> RESTORE = Operation.post(

@@ -150,7 +150,7 @@ public final class Deployments {
      * @param revision the current revision; 0 if no file is stored
      * @param wanted the desired number of VMs after scaling; {@code vms} counts all existing VMs
      * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
-     * @param status {@code updating}, {@code rolling back}, {@code halted}, {@code held} or {@code restoring}; missing if no deploy is unfinished
+     * @param status {@code updating}, {@code rolling back}, {@code halted}, {@code held}, {@code restoring} or {@code restore failed}; missing if no deploy is unfinished
      * @param failing the wanted VMs that are unhealthy, have crashed or are lost; missing from an older version
      * @param cloneOf the snapshot that it is a clone of; missing for any other deployment
      * @param expires when a clone is removed, ISO 8601
@@ -163,7 +163,7 @@ public final class Deployments {
             int revision,
             Integer wanted,
             Integer upToDate,
-            @OneOf({"updating", "rolling back", "halted", "held", "restoring"}) String status,
+            @OneOf({"updating", "rolling back", "halted", "held", "restoring", "restore failed"}) String status,
             Integer failing,
             String cloneOf,
             String expires) {

@@ -80,7 +80,7 @@ record DeploymentRoutes(
                         file.is("prune"),
                         new HashSet<>(file.all("fresh-disk")))
                 .overriding(overrides(file));
-        return deployments.completed(given, file.body());
+        return deployments.completed(given, file.body(), file.caller());
     }
 
     private static DeployOverrides overrides(Call<String> file) {

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Operation;
@@ -27,6 +28,9 @@ final class StateQuota {
             Deployments.APPLY,
             Deployments.DEPLOY,
             Deployments.KEEP_PLAN,
+            DeploymentSnapshots.CLONE,
+            DeploymentSnapshots.RESTORE,
+            DeploymentSnapshots.TAKE,
             Images.COMMIT,
             Images.IMPORT,
             Images.PULL,

@@ -9,6 +9,7 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Encryption;
@@ -54,6 +55,7 @@ class RequestPolicyTest {
                 Clusters.class,
                 Encryption.class,
                 Deployments.class,
+                DeploymentSnapshots.class,
                 Dashboard.class,
                 Distribution.class,
                 Guests.class,

@@ -38,11 +38,11 @@ import java.util.function.Function;
  * are replaced. Blocks.
  */
 final class RestoreExecutor {
-    private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+    private static final Duration POLL_PERIOD = Duration.ofSeconds(1);
 
     /** How long a living host may keep refusing. A dead host is awaited for as long as it takes. */
     private static final RetryPolicy REFUSALS =
-            RetryPolicy.everyMs(RETRY_DELAY.toMillis()).withinSeconds(90);
+            RetryPolicy.everyMs(POLL_PERIOD.toMillis()).withinSeconds(90);
 
     private final Catalog catalog;
     private final String deployment;
@@ -79,9 +79,13 @@ final class RestoreExecutor {
     private void run() {
         try {
             List<String> failures = restore();
-            write(
-                    "finishing a restore",
-                    picture -> new Change<>(List.of(), List.of(Kind.RESTORES.delete(deployment)), null));
+            write("finishing a restore", picture -> {
+                RestoreEntry entry = picture.all(Kind.RESTORES).get(deployment);
+                Op end = entry.phase() == Phase.STARTING
+                        ? Kind.RESTORES.delete(deployment)
+                        : Kind.RESTORES.put(deployment, entry.in(Phase.FAILED));
+                return new Change<>(List.of(), List.of(end), null);
+            });
             if (!failures.isEmpty()) {
                 throw new ClusterException(ErrorCode.REFUSED, String.join("\n", failures));
             }
@@ -118,7 +122,7 @@ final class RestoreExecutor {
                 if (!refusals.failed()) {
                     return List.of(
                             "cannot restore " + deployment + " from " + entry.snapshot() + ": " + Causes.text(e)
-                                    + "\nIts VMs may be stopped, and only partly restored. Remove the cause, and restore or clone again");
+                                    + "\nIts VMs may be only partly restored. Remove the cause, and restore it again with --forget, or remove it");
                 }
                 report(entry, "trying again: " + Causes.text(e));
                 pause();
@@ -249,6 +253,6 @@ final class RestoreExecutor {
     }
 
     private static void pause() {
-        LockSupport.parkNanos(RETRY_DELAY.toNanos());
+        LockSupport.parkNanos(POLL_PERIOD.toNanos());
     }
 }

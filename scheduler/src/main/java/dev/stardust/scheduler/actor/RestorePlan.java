@@ -15,6 +15,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.VmEntry;
@@ -120,7 +121,7 @@ public final class RestorePlan {
                         + ", which already exists: choose another name, or delete its data with 'stardust volume rm "
                         + volume + "'");
             }
-            for (String user : picture.usersOf(volume)) {
+            for (String user : usersOf(picture, volume)) {
                 if (!picture.vms().get(user).deployment().equals(deployment)) {
                     throw conflict("the restore would replace volume " + volume + ", which VM " + user
                             + " also uses. Remove that VM first, or clone the snapshot instead");
@@ -136,6 +137,16 @@ public final class RestorePlan {
                 throw conflict("the clone would share a network with VM " + other.vm() + ": choose another name");
             }
         }
+    }
+
+    /** Includes the clients of a shared volume. */
+    private static List<String> usersOf(Picture picture, String volume) {
+        Stream<String> clients = picture.vms().values().stream()
+                .map(VmEntry::spec)
+                .filter(vm -> vm.extras().shares().stream()
+                        .anyMatch(share -> share.volume().equals(volume)))
+                .map(ResolvedSpec::name);
+        return Stream.concat(picture.usersOf(volume).stream(), clients).toList();
     }
 
     private static ClusterException conflict(String message) {

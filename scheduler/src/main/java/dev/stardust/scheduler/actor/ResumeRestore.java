@@ -19,7 +19,7 @@ record ResumeRestore(String deployment, String id, ActorRef<Scheduler.Decided> r
     @Override
     public WishPlan plan(Picture picture) {
         if (picture.find(Kind.RESTORES, deployment)
-                .filter(stored -> stored.id().equals(id))
+                .filter(stored -> stored.id().equals(id) && !stored.hasFailed())
                 .isEmpty()) {
             throw new ClusterException(ErrorCode.NOT_FOUND, "the restore has already finished");
         }

@@ -362,7 +362,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             });
             Picture picture = catalog.now();
             picture.all(Kind.RESTORES).forEach((deployment, restore) -> {
-                if (!busy.containsKey(restore.id())) {
+                if (!restore.hasFailed() && !busy.containsKey(restore.id())) {
                     queue.add(new ResumeRestore(
                             deployment, restore.id(), getContext().getSystem().ignoreRef()));
                 }

@@ -10,6 +10,7 @@ import dev.stardust.scheduler.snapshot.DeploymentSchedules;
 import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
 import java.util.List;
@@ -46,6 +47,9 @@ public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef
 
     /** A snapshot with a protected VM stays. */
     private CompletionStage<Void> expire(Catalog catalog, SnapshotDesk desk) {
+        if (request.origin() == DeploymentSnapshot.Origin.RESTORE) {
+            return CompletableFuture.completedStage(null); // The restore may need an expired snapshot.
+        }
         return catalog.current().thenCompose(picture -> {
             CompletionStage<Void> done = CompletableFuture.completedStage(null);
             for (String name : DeploymentSchedules.expired(picture, request.deployment(), Instant.now())) {

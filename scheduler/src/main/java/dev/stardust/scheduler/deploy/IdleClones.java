@@ -1,34 +1,35 @@
 package dev.stardust.scheduler.deploy;
 
-import dev.stardust.vm.actor.HostDesk;
-import java.util.function.Function;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Map;
-import java.util.function.Predicate;
-import dev.stardust.cluster.protocol.ErrorCode;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.actor.StopCause;
-import java.time.Duration;
-import dev.stardust.vm.catalog.Catalog;
-import java.util.Set;
-import dev.stardust.vm.actor.VmView;
 import dev.stardust.cluster.background.Background;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.VmReply;
-import java.util.Optional;
 import dev.stardust.cluster.protocol.Causes;
-import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.NetworkRequest;
-import java.util.Collection;
+import dev.stardust.vm.actor.ReasonCode;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Puts the VMs of an idle clone to sleep together, and wakes them all once a request has woken one. Only traffic from outside the
@@ -38,7 +39,6 @@ public final class IdleClones {
     private static final Logger LOG = LoggerFactory.getLogger(IdleClones.class);
     private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration ACT_TIMEOUT = Duration.ofMinutes(10);
-    private static final StopCause IDLE = new StopCause(StopCause.Kind.REQUEST, "its deployment is idle");
 
     private record Use(long packets, long sinceNs) {}
 
@@ -58,7 +58,8 @@ public final class IdleClones {
         uses.keySet().retainAll(picture.all(Kind.CLONES).keySet());
         picture.all(Kind.CLONES).forEach((deployment, entry) -> {
             Collection<String> vms = picture.index().vmsOf(deployment);
-            if (vms.stream().anyMatch(vm -> locked.test(vm) || picture.goingTo(vm).isPresent())) {
+            if (vms.stream()
+                    .anyMatch(vm -> locked.test(vm) || picture.goingTo(vm).isPresent())) {
                 uses.remove(deployment);
             } else if (entry.idleS() != null && busy.add(deployment)) {
                 Background.shared().run("idle-" + deployment, () -> {
@@ -76,22 +77,29 @@ public final class IdleClones {
     }
 
     private void check(Picture picture, String deployment, int idleS) {
-        List<VmView> vms = each(picture.index().vmsOf(deployment), vm -> hosts.look(picture.placed(vm).host(), vm)).stream()
-                .flatMap(Optional::stream)
-                .filter(vm -> !StartGate.isDown(vm))
-                .toList();
+        List<VmView> vms =
+                each(
+                                picture.index().vmsOf(deployment),
+                                vm -> hosts.look(picture.placed(vm).host(), vm))
+                        .stream()
+                        .flatMap(Optional::stream)
+                        .filter(vm -> !StartGate.isDown(vm))
+                        .toList();
         List<String> running = names(vms, vm -> vm.in(VmState.RUNNING));
         List<String> sleeping = names(vms, vm -> vm.in(VmState.SLEEPING));
         // An earlier leader may have died between the pause and the sleep.
-        List<String> paused = names(vms, vm -> vm.in(VmState.PAUSED) && vm.reason().contains(IDLE.text()));
+        List<String> paused = names(vms, vm -> vm.in(VmState.PAUSED) && vm.reasonCode() == ReasonCode.IDLE_CLONE);
         if (running.size() < vms.size() || running.isEmpty()) {
             uses.remove(deployment);
             act(picture, paused, HostActor.Verb.UNPAUSE);
             act(picture, running.isEmpty() && paused.isEmpty() ? List.of() : sleeping, HostActor.Verb.WAKE);
             return;
         }
-        long packets = each(running, vm -> outsidePackets(picture, vm)).stream().mapToLong(Long::longValue).sum();
-        Use use = uses.merge(deployment, new Use(packets, System.nanoTime()), (last, now) -> last.packets() == packets ? last : now);
+        long packets = each(running, vm -> outsidePackets(picture, vm)).stream()
+                .mapToLong(Long::longValue)
+                .sum();
+        Use use = uses.merge(
+                deployment, new Use(packets, System.nanoTime()), (last, now) -> last.packets() == packets ? last : now);
         if (System.nanoTime() - use.sinceNs() >= TimeUnit.SECONDS.toNanos(idleS)) {
             uses.remove(deployment);
             // A VM that still ran would wake the others with its packets. A VM with an open session refuses.
@@ -115,14 +123,21 @@ public final class IdleClones {
                         replyTo -> new NetworkRequest(NetworkRequest.Verb.COUNT_REQUESTS, vm, 0, replyTo))
                 .thenApply(response -> {
                     if (!response.problems().isEmpty()) {
-                        throw new ClusterException(ErrorCode.REFUSED, response.problems().get(0));
+                        throw new ClusterException(
+                                ErrorCode.REFUSED, response.problems().get(0));
                     }
                     return response.outsidePackets();
                 });
     }
 
     private boolean act(Picture picture, List<String> vms, HostActor.Verb verb) {
-        return each(vms, vm -> hosts.tell(picture.placed(vm).host(), vm, ACT_TIMEOUT, replyTo -> new HostActor.Act(vm, verb, null, IDLE, replyTo)))
+        return each(
+                        vms,
+                        vm -> hosts.tell(
+                                picture.placed(vm).host(),
+                                vm,
+                                ACT_TIMEOUT,
+                                replyTo -> new HostActor.Act(vm, verb, null, StopCause.IDLE_CLONE, replyTo)))
                 .stream()
                 .allMatch(VmReply::ok);
     }

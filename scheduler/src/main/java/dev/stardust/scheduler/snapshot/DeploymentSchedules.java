@@ -17,8 +17,8 @@ import java.util.stream.Stream;
  * determine that, so a new leader continues the schedule. Not thread-safe. Internal: not part of the supported API.
  */
 public final class DeploymentSchedules {
-    /** A snapshot that failed, or is still being taken, is tried again after this time. */
-    private static final int RETRY_S = 60;
+    /** A snapshot that has failed, or is still being taken, is not due again before this time. */
+    private static final int MIN_GAP_S = 60;
 
     private static final Duration CLONE_SNAPSHOT_LIFE = Duration.ofHours(1);
 
@@ -34,7 +34,7 @@ public final class DeploymentSchedules {
                             .plusSeconds(schedule.everyS())
                             .isAfter(now));
             if (!recent
-                    && notBefore.putIfAbsent(deployment, now.plusSeconds(Math.min(RETRY_S, schedule.everyS())))
+                    && notBefore.putIfAbsent(deployment, now.plusSeconds(Math.min(MIN_GAP_S, schedule.everyS())))
                             == null) {
                 due.add(new DeploymentSnapshotter.Request(
                         UUID.randomUUID().toString(),

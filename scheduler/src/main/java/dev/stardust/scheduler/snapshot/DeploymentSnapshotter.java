@@ -55,7 +55,7 @@ public final class DeploymentSnapshotter {
     private static final RetryPolicy BUSY = RetryPolicy.POLL.withinSeconds(60);
 
     /**
-     * What to save.
+     * A request for a snapshot.
      *
      * @param id identifies the request, and its barrier
      * @param volumes further volumes to include, if they exist

@@ -19,6 +19,8 @@ public enum ReasonCode {
     SAVE_FAILED,
     /** The restart policy will start the VM again. Only a {@link VmView} has this code. */
     RESTART_PENDING,
+    /** The VM is suspended with all other VMs of an idle clone. */
+    IDLE_CLONE,
     /** No decision depends on the reason, or the code is from a newer version. */
     OTHER;
 

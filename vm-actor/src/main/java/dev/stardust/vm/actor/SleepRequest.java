@@ -17,6 +17,11 @@ public sealed interface SleepRequest extends HostActor.Command {
             this(text, ReasonCode.OTHER);
         }
 
+        public static Reason of(StopCause cause) {
+            return new Reason(
+                    cause.text(), cause.equals(StopCause.IDLE_CLONE) ? ReasonCode.IDLE_CLONE : ReasonCode.OTHER);
+        }
+
         public boolean waitsForMemory() {
             return code == ReasonCode.WAITING_FOR_MEMORY;
         }

@@ -29,6 +29,9 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause AS_IN_SNAPSHOT =
             new StopCause(Kind.UNWANTED, "it was not running when its deployment's snapshot was taken");
 
+    /** Internal: not part of the supported API. */
+    public static final StopCause IDLE_CLONE = new StopCause(Kind.REQUEST, "its deployment is idle");
+
     /** A stop because the host reboots or powers off. */
     public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");
 

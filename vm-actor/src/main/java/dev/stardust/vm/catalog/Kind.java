@@ -167,6 +167,9 @@ public final class Kind<T> {
     /** The setting that names the kernel for images that specify none. */
     public static final String DEFAULT_KERNEL = "default-kernel";
 
+    /** The start of the names of the settings that record unfinished restores of backups. Internal: not part of the supported API. */
+    public static final String RESTORED_BACKUP = "restored-backup";
+
     /**
      * The setting with the id of the host that created the certificate authority when a plaintext cluster switched to
      * TLS.

@@ -5,9 +5,11 @@ import dev.stardust.vm.network.Subnet;
 import dev.stardust.vm.spec.SharedMount;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -91,9 +93,16 @@ public record NetworkMember(
                                     .toList(),
                             spec.extras().fileServer(),
                             AddressSwap.ofVm(picture, vm),
-                            picture.find(Kind.CLONES, picture.vms().get(vm).deployment())
-                                    .isPresent()));
+                            isInClone(picture, vm, settings)));
         });
+    }
+
+    /** A VM on a clone's network, such as one of {@code deployment run}, can have the same credentials. */
+    private static boolean isInClone(Picture picture, String vm, ClusterInterface settings) {
+        Map<String, CloneEntry> clones = picture.all(Kind.CLONES);
+        return clones.containsKey(picture.vms().get(vm).deployment())
+                || clones.values().stream()
+                        .anyMatch(entry -> !Collections.disjoint(entry.networks(), settings.networks()));
     }
 
     /** A VM keeps its address even while a deploy has taken it off the cluster network. */

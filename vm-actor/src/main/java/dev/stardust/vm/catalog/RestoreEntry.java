@@ -36,11 +36,17 @@ public record RestoreEntry(
     public enum Phase {
         /** All VMs are stopped, and then their disks and volumes are replaced. No VM fails over. */
         RESETTING,
-        STARTING
+        STARTING,
+        /** The resetting has failed. The VMs stay locked until another restore, because some may have their old disks. */
+        FAILED
     }
 
     public RestoreEntry in(Phase next) {
         return new RestoreEntry(id, snapshot, next, vms, started, fenced, volumes);
+    }
+
+    public boolean hasFailed() {
+        return phase == Phase.FAILED;
     }
 
     /** Returns the restore that a VM's deployment is in. */
@@ -51,7 +57,7 @@ public record RestoreEntry(
     /** Whether a VM's disks may still hold the data from before a restore. */
     public static boolean isResetting(Picture picture, String vm) {
         return of(picture, vm)
-                .filter(restore -> restore.phase == Phase.RESETTING)
+                .filter(restore -> restore.phase != Phase.STARTING)
                 .isPresent();
     }
 }

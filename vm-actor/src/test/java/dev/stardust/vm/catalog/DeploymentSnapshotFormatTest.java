@@ -1,18 +1,17 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.vm.spec.CloneSettings;
-import java.util.Map;
-import dev.stardust.vm.spec.DeployOverrides;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Random;
-import java.util.HashMap;
-import java.util.Set;
-import java.util.Collections;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.DeployOverrides;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Holds the stored form of the values that feature level 24 has added. */
@@ -26,13 +25,22 @@ final class DeploymentSnapshotFormatTest {
                 {"request":"r","made":"t","origin":"SCHEDULE","revision":2,"vms":[{"vm":"a","snapshot":"a-1","runs":true,\
                 "address":"10.212.0.2","host":""}],"volumes":{"v":{"content":"ab","sizeMib":16,"made":"t"}},"notes":["n"],\
                 "pausedMs":5}""",
-                new DeploymentSnapshot("r", "t", null, DeploymentSnapshot.Origin.SCHEDULE, 2,
-                        List.of(new DeploymentSnapshot.Member("a", "a-1", true, "10.212.0.2", "")), VOLUMES, List.of("n"), 5));
+                new DeploymentSnapshot(
+                        "r",
+                        "t",
+                        null,
+                        DeploymentSnapshot.Origin.SCHEDULE,
+                        2,
+                        List.of(new DeploymentSnapshot.Member("a", "a-1", true, "10.212.0.2", "")),
+                        VOLUMES,
+                        List.of("n"),
+                        5));
         assertGolden(
                 """
                 {"id":"i","snapshot":"s@1","phase":"STARTING","vms":["a"],"started":["a"],"fenced":[],\
                 "volumes":{"v":{"content":"ab","sizeMib":16,"made":"t"}}}""",
-                new RestoreEntry("i", "s@1", RestoreEntry.Phase.STARTING, List.of("a"), List.of("a"), List.of(), VOLUMES));
+                new RestoreEntry(
+                        "i", "s@1", RestoreEntry.Phase.STARTING, List.of("a"), List.of("a"), List.of(), VOLUMES));
         assertGolden(
                 """
                 {"snapshot":"s@1","expires":"t","idleS":60,"volumes":["v"],"networks":["n"]}""",
@@ -42,7 +50,8 @@ final class DeploymentSnapshotFormatTest {
         assertGolden(
                 """
                 {"name":"c","ports":{},"cloned":{"originals":["s"],"egress":false,"ports":{"80":20000},"exposed":[]}}""",
-                new DeployOverrides("c", null, null, new CloneSettings(List.of("s"), false, Map.of(80, 20_000), Set.of())));
+                new DeployOverrides(
+                        "c", null, null, new CloneSettings(List.of("s"), false, Map.of(80, 20_000), Set.of())));
     }
 
     @Test
@@ -53,7 +62,9 @@ final class DeploymentSnapshotFormatTest {
             List<Integer> guests = new ArrayList<>(all);
             Collections.shuffle(guests, random);
             Map<Integer, Integer> wanted = new HashMap<>();
-            all.stream().filter(address -> random.nextBoolean()).forEach(address -> wanted.put(address, guests.get(address)));
+            all.stream()
+                    .filter(address -> random.nextBoolean())
+                    .forEach(address -> wanted.put(address, guests.get(address)));
             AddressSwap swap = AddressSwap.of(wanted);
             wanted.forEach((address, guest) -> assertEquals(guest, swap.seenAs(address)));
             assertEquals(all, all.stream().map(swap::seenAs).sorted().toList(), wanted.toString());

@@ -1,20 +1,19 @@
 package dev.stardust.chaos.bench.network;
 
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.cli.Units;
-import dev.stardust.chaos.bench.store.DiskUse;
-import dev.stardust.chaos.report.MachineDescription;
-import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Need;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.bench.ShopImages;
-import dev.stardust.cluster.background.Background;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.InProcessCli;
-import dev.stardust.chaos.report.Report;
-
+import dev.stardust.chaos.bench.ShopImages;
 import dev.stardust.chaos.bench.Timings;
+import dev.stardust.chaos.bench.store.DiskUse;
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.ops.build.CloudKernel;
+import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,7 +32,8 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench clones --runtime container",
-        description = "Compare a clone of examples/shop on three hosts with a second deploy that loads a dump. Needs root.")
+        description =
+                "Compare a clone of examples/shop on three hosts with a second deploy that loads a dump. Needs root.")
 public final class ClonesCommand implements Callable<Integer>, Need.Declared {
     private static final String CLONE = "clone of a snapshot";
     private static final String DUMP = "second deploy, and pg_restore";
@@ -46,7 +46,8 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
     /** About this many of the rows below fill one MiB. */
     private static final int ROWS_PER_MIB = 7_000;
 
-    private static final String FILL = """
+    private static final String FILL =
+            """
             create table history as select id, md5(id::text) as customer, 'item ' || id %% 5000 as item,
               now() - id * interval '1 s' as ordered, random() * 100 as price, md5(random()::text) as payment
               from generate_series(1, %d) id;
@@ -58,13 +59,19 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
         CONTAINER
     }
 
-    @Option(names = "--runtime", paramLabel = "RUNTIME", description = "Run the services as vm or container (default: vm).")
+    @Option(
+            names = "--runtime",
+            paramLabel = "RUNTIME",
+            description = "Run the services as vm or container (default: vm).")
     private GuestRuntime runtime = GuestRuntime.VM;
 
     @Option(names = "--mib", paramLabel = "N", description = "Fill the database with about N MiB (default: 1024).")
     private int mib = 1024;
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Measure N times, after one warm-up round (default: 2).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Measure N times, after one warm-up round (default: 2).")
     private int rounds = 2;
 
     private BenchCluster cluster;
@@ -80,12 +87,15 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
             throw new ToolException(ToolException.USAGE, "--rounds and --mib must be at least 1");
         }
         String command = "./stardust bench clones --runtime " + runtime() + " --mib " + mib + " --rounds " + rounds;
-        Report report = new Report("bench-clones", "Clones of an application", command, System.out).add(MachineDescription.text());
+        Report report = new Report("bench-clones", "Clones of an application", command, System.out)
+                .add(MachineDescription.text());
         Path images = ShopImages.build();
         try (Teardown teardown = new Teardown()) {
             cluster = BenchCluster.start(Tunnel.WIREGUARD, teardown);
             ShopImages.serve(images, cluster.nodes().folder(), registry -> {
-                Process server = new ProcessBuilder(cluster.hosts().get(BenchCluster.CLIENT_HOST).wrap(List.of(registry))).start();
+                Process server = new ProcessBuilder(
+                                cluster.hosts().get(BenchCluster.CLIENT_HOST).wrap(List.of(registry)))
+                        .start();
                 teardown.add(() -> External.kill(server));
             });
             if (runtime == GuestRuntime.VM) {
@@ -105,8 +115,8 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
         long firstMs = longestResponseMs(() -> cluster.run("deployment snapshot shop"));
         TimeUnit.SECONDS.sleep(REST_S);
         long laterMs = longestResponseMs(() -> cluster.run("deployment snapshot shop"));
-        report.add("The database has " + Units.bytes(dataBytes) + ". The longest response of the original took " + firstMs
-                + " ms during the first snapshot, and " + laterMs + " ms during the second.");
+        report.add("The database has " + Units.bytes(dataBytes) + ". The longest response of the original took "
+                + firstMs + " ms during the first snapshot, and " + laterMs + " ms during the second.");
         inDatabase("shop", "pg_dump", "-Fc", "-Z1", "-f", "/data/dump");
         cluster.run("cp shop-db:/data/dump " + cluster.file("dump"));
 
@@ -127,8 +137,11 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
         }
         report.add("Time until the copy's first correct response:")
                 .add(timings.comparedWith(DUMP))
-                .add(String.format(Locale.ROOT, "A clone added at most %s on all hosts together, which is %.1f%% of the database.",
-                        Units.bytes(mostBytes), 100.0 * mostBytes / dataBytes));
+                .add(String.format(
+                        Locale.ROOT,
+                        "A clone added at most %s on all hosts together, which is %.1f%% of the database.",
+                        Units.bytes(mostBytes),
+                        100.0 * mostBytes / dataBytes));
     }
 
     /** Returns the time without copying the dump, as if it were in the new database's volume already. */
@@ -153,18 +166,21 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
     }
 
     private void awaitOrders() {
-        LocalCluster.await("the copy lists the orders", BenchCluster.TIMEOUT_MS, () -> get(COPY_PORT, "orders").equals("book\n"));
+        LocalCluster.await("the copy lists the orders", BenchCluster.TIMEOUT_MS, () -> get(COPY_PORT, "orders")
+                .equals("book\n"));
     }
 
     private void requireAllRows(String deployment) {
         String rows = sql(deployment, "select count(*) from history");
         if (Long.parseLong(rows) != (long) mib * ROWS_PER_MIB) {
-            throw new ToolException(ToolException.INTERNAL, "the database of " + deployment + " has only " + rows + " rows");
+            throw new ToolException(
+                    ToolException.INTERNAL, "the database of " + deployment + " has only " + rows + " rows");
         }
     }
 
     private long longestResponseMs(Runnable work) {
-        CompletableFuture<Void> running = CompletableFuture.runAsync(work, task -> Background.shared().run("snapshot", task));
+        CompletableFuture<Void> running =
+                CompletableFuture.runAsync(work, task -> Background.shared().run("snapshot", task));
         long longestNs = 0;
         while (!running.isDone()) {
             long beganNs = System.nanoTime();
@@ -180,7 +196,9 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
     /** Returns the page, or nothing if the request fails. */
     private String get(int port, String page) {
         String request = "timeout 100 busybox wget -qO- http://127.0.0.1:" + port + "/" + page + " 2>/dev/null || true";
-        return External.run(BenchCluster.TIMEOUT_S, cluster.hosts().get(BenchCluster.CLIENT_HOST).wrap(List.of("sh", "-c", request)));
+        return External.run(
+                BenchCluster.TIMEOUT_S,
+                cluster.hosts().get(BenchCluster.CLIENT_HOST).wrap(List.of("sh", "-c", request)));
     }
 
     private String sql(String deployment, String statements) {
@@ -189,7 +207,8 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
 
     private String inDatabase(String deployment, String... command) {
         return new InProcessCli(cluster.nodes(), cluster.node(BenchCluster.CLIENT_HOST))
-                .run(Stream.concat(Stream.of("exec", deployment + "-db", "/scripts/with-database"), Stream.of(command)).toArray(String[]::new));
+                .run(Stream.concat(Stream.of("exec", deployment + "-db", "/scripts/with-database"), Stream.of(command))
+                        .toArray(String[]::new));
     }
 
     private long usedBytes() {

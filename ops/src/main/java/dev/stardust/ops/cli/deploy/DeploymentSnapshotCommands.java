@@ -136,7 +136,7 @@ final class DeploymentSnapshotCommands {
                 names = "--every",
                 required = true,
                 paramLabel = "TIME",
-                description = "Set the interval, such as 30m or 1d, or 'never' to end the schedule.")
+                description = "Set the interval, such as 30m or 1d, or 'never' to stop the schedule.")
         private String every;
 
         @Option(names = "--keep", paramLabel = "N", description = "Keep this many scheduled snapshots (default: 7).")

@@ -304,11 +304,10 @@ final class RequestRouter {
             case REMOVE -> onRemove(m, reply);
             case POWER_BUTTON, SHUT_DOWN -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).shutDown(m));
             case PAUSE ->
-                submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .pause(new SleepRequest.Reason(m.cause().text()), reply));
+                submit(m.vm(), reply, vm -> new SleepOperations(vm).pause(SleepRequest.Reason.of(m.cause()), reply));
             case SLEEP ->
                 submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .sleep(new SleepRequest.Reason(m.cause().text()), true, reply));
+                        .sleep(SleepRequest.Reason.of(m.cause()), true, reply));
             case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
             case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
         }

@@ -29,7 +29,9 @@ final class SnapshotBarriers {
     void handle(BarrierRequest request) {
         SnapshotBarrier barrier = open.get(List.of(request.barrier(), request.vm()));
         if (barrier == null) {
-            request.replyTo().tell(VmReply.failed(request.vm(), ErrorCode.NOT_FOUND, "its snapshot has failed"));
+            request.replyTo()
+                    .tell(VmReply.failed(
+                            request.vm(), ErrorCode.NOT_FOUND, "its snapshot is not in progress any more. Try again"));
         } else {
             barrier.handle(request.step()).thenAccept(request.replyTo()::tell);
         }

@@ -1,24 +1,24 @@
 package dev.stardust.vm.actor.lifecycle;
 
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Timeout;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.vm.actor.BarrierRequest.Step;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 @Timeout(60)
 final class SnapshotBarrierTest {
     private final AtomicInteger pauses = new AtomicInteger();
 
     private CompletableFuture<Void> pass(SnapshotBarrier barrier) {
-        return barrier.pass(() -> CompletableFuture.completedStage(pauses.incrementAndGet())).toCompletableFuture();
+        return barrier.pass(() -> CompletableFuture.completedStage(pauses.incrementAndGet()))
+                .toCompletableFuture();
     }
 
     private static boolean succeeds(SnapshotBarrier barrier, Step step) {
@@ -43,7 +43,9 @@ final class SnapshotBarrierTest {
         SnapshotBarrier barrier = new SnapshotBarrier("a", 50);
         CompletableFuture<Void> captured = pass(barrier);
         var unused = barrier.handle(Step.PAUSE);
-        assertTrue(assertThrows(CompletionException.class, captured::join).getMessage().contains("stopped responding"));
+        assertTrue(assertThrows(CompletionException.class, captured::join)
+                .getMessage()
+                .contains("stopped responding"));
         assertFalse(succeeds(barrier, Step.CAPTURE));
     }
 
