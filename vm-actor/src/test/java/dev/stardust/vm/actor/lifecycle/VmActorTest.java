@@ -521,7 +521,7 @@ class VmActorTest {
 
     private static VmCommand snapshot(TestProbe<BaseSaver.Saved> client) {
         return new VmCommand.Submit(
-                it -> new SnapshotOperations(it).take(new HostActor.SaveBase("vm", "s", "", null, client.ref())));
+                it -> new SnapshotOperations(it).take(new HostActor.SaveBase("vm", "s", "", null, client.ref()), null));
     }
 
     private static VmView awaitView(TestProbe<HostActor.Command> parent, Predicate<VmView> wanted) {
