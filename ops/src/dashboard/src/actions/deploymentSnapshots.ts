@@ -6,7 +6,11 @@ import { following, type Plan } from "./deployments";
 
 export type Snapshot = Schemas["DeploymentSnapshotsSnapshot"];
 
-const NO_MEMORY: Field = { name: "noMemory", label: "Save only disks and volumes, as after a power cut", kind: "check" };
+const NO_MEMORY: Field = {
+  name: "noMemory",
+  label: "Save only disks and volumes, as after a power cut",
+  kind: "check",
+};
 
 function duration(name: string, label: string, none: string, times: [seconds: number, label: string][]): Field {
   return { name, label, choices: [["", none], ...times.map(([s, text]): [string, string] => [String(s), text])] };
@@ -101,9 +105,17 @@ export function clone(deployment: string, snapshot?: number): Action {
         !!egress && "--allow-egress",
       ),
     run: async ({ name = "", ttl, idle, noMemory, egress }, progress) => {
-      const request = { name, snapshot, ttlS: numberOf(ttl), idleS: numberOf(idle), memory: !noMemory, egress: !!egress };
-      const { news } = await finished<Plan>(post("/deployments/{deployment}/clone", { deployment }, request), (_, plan) =>
-        progress(plan?.news?.at(-1) ?? ""),
+      const request = {
+        name,
+        snapshot,
+        ttlS: numberOf(ttl),
+        idleS: numberOf(idle),
+        memory: !noMemory,
+        egress: !!egress,
+      };
+      const { news } = await finished<Plan>(
+        post("/deployments/{deployment}/clone", { deployment }, request),
+        (_, plan) => progress(plan?.news?.at(-1) ?? ""),
       );
       return news?.join("\n");
     },

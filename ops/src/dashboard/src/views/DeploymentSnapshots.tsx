@@ -17,7 +17,9 @@ export function DeploymentSnapshots({ deployment }: { deployment: string }) {
           <Table
             rows={found.filter((snapshot) => snapshot.deployment === deployment).reverse()}
             empty={
-              <Empty title="No snapshots">A snapshot saves all VMs and volumes while the application keeps running.</Empty>
+              <Empty title="No snapshots">
+                A snapshot saves all VMs and volumes while the application keeps running.
+              </Empty>
             }
             columns={[
               ["Name", (row) => row.name],

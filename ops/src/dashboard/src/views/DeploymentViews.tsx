@@ -236,7 +236,13 @@ export function DeploymentView({ name, tab }: { name: string; tab: string }) {
       <Tabs
         base={["deployments", name]}
         current={tab}
-        tabs={[["Overview", ""], isOperator() && ["File", "file"], ["History", "history"], ["Snapshots", "snapshots"], ["Events", "events"]]}
+        tabs={[
+          ["Overview", ""],
+          isOperator() && ["File", "file"],
+          ["History", "history"],
+          ["Snapshots", "snapshots"],
+          ["Events", "events"],
+        ]}
       />
       <Loaded data={data}>
         {(details) =>

@@ -6,7 +6,8 @@ import java.util.List;
 /** The API operations on snapshots and clones of whole deployments. Internal: not part of the supported API. */
 public final class DeploymentSnapshots {
     public static final Operation<Void, Snapshot[]> LIST = Operation.get(
-            "/deployment-snapshots", Snapshot[].class, "List the snapshots of all deployments, oldest first.");
+                    "/deployment-snapshots", Snapshot[].class, "List the snapshots of all deployments, oldest first.")
+            .forViewers();
 
     public static final Operation<Take, Snapshot> TAKE = Operation.post(
                     "/deployments/{deployment}/snapshots",
@@ -48,22 +49,32 @@ public final class DeploymentSnapshots {
 
     private DeploymentSnapshots() {}
 
-    /** @param memory false to save only disks and volumes, as after a power cut */
+    /**
+     * A request for a snapshot.
+     *
+     * @param memory false to save only disks and volumes, as after a power cut
+     */
     public record Take(Boolean memory, String message) {}
 
     /**
+     * A schedule of snapshots.
+     *
      * @param everyS the interval in seconds
      * @param keep the number of scheduled snapshots to keep
      */
     public record Schedule(@Needed Integer everyS, Integer keep, Boolean memory) {}
 
     /**
+     * A request for a restore.
+     *
      * @param snapshot the snapshot's number
      * @param forget true to discard the current state instead of saving it
      */
     public record Restore(@Needed Integer snapshot, Boolean forget) {}
 
     /**
+     * A request for a clone.
+     *
      * @param name the name of the new deployment
      * @param snapshot the number of the snapshot to copy; without it, a new one is taken
      * @param memory false to boot the VMs from their disks

@@ -174,6 +174,7 @@ class CopiedSettingsTest {
             entry("drift", "the VM's history"),
             entry("revision", "the progress of a deploy"),
             entry("passing", "--rm belongs to one run, and excludes a restart policy"),
+            entry("snapshots.how.barrier", "only for snapshots of deployments"),
             entry("snapshots.how.devices", "only for single snapshots"),
             entry("snapshots.how.withoutDisks", "only for single snapshots"),
             entry("snapshots.how.parent", "only for single snapshots"),

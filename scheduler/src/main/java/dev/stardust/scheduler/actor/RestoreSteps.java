@@ -65,11 +65,11 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
     void resetAll(Picture picture, String deployment, RestoreEntry entry) {
         Collection<String> all = picture.index().vmsOf(deployment);
         each(all.stream().filter(vm -> !isKilled(picture, entry, vm)), vm -> stop(picture, vm));
-        current.get();
+        requireLeader();
         each(
                 entry.volumes().keySet().stream().filter(picture.volumes()::containsKey),
                 volume -> replace(picture, volume, entry.volumes().get(volume)));
-        current.get();
+        requireLeader();
         each(
                 all.stream().filter(entry.vms()::contains),
                 vm -> reset(
@@ -236,5 +236,10 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
 
     private static long nowMs() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+
+    /** Throws if another leader or another restore has taken over. */
+    private void requireLeader() {
+        var unused = current.get();
     }
 }

@@ -52,7 +52,7 @@ public final class IdleClones {
         this.hosts = hosts;
     }
 
-    /** @param locked whether another request is working on a VM */
+    /** Checks each clone, unless {@code locked} says that another request is working on one of its VMs. */
     public void tick(Predicate<String> locked) {
         Picture picture = catalog.now();
         uses.keySet().retainAll(picture.all(Kind.CLONES).keySet());

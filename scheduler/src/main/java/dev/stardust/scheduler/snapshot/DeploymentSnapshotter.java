@@ -68,7 +68,6 @@ public final class DeploymentSnapshotter {
             DeploymentSnapshot.Origin origin,
             List<String> volumes) {}
 
-    private final Catalog catalog;
     private final HostDesk hosts;
     private final SnapshotDesk desk;
     private final Request request;
@@ -79,7 +78,6 @@ public final class DeploymentSnapshotter {
     private final Map<String, VolumeSnapshot> volumes = new TreeMap<>();
 
     public DeploymentSnapshotter(Catalog catalog, HostDesk hosts, Picture asked, Request request) {
-        this.catalog = catalog;
         this.hosts = hosts;
         this.asked = asked;
         this.request = request;
@@ -326,7 +324,7 @@ public final class DeploymentSnapshotter {
                 notes.add("the memory of " + vm + " is not included, so it boots from its disks");
             }
         }
-        long others = asked.index().vmsOf(request.deployment()).size() - vms.size();
+        int others = asked.index().vmsOf(request.deployment()).size() - vms.size();
         if (others > 0) {
             notes.add("VMs that are no longer in the file are not included: " + others);
         }

@@ -32,7 +32,7 @@ public record SnapshotOperations(VmContext vm) {
         return vm.services.snapshots();
     }
 
-    /** @param barrier null for a snapshot of a single VM */
+    /** Takes a snapshot. The barrier is null for a snapshot of a single VM. */
     public void take(HostActor.SaveBase request, SnapshotBarrier barrier) {
         Consumer<Saved> reply = request.replyTo()::tell;
         Operation snapshot = Operation.lasting(
