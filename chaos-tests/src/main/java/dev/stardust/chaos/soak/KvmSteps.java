@@ -32,6 +32,7 @@ final class KvmSteps {
             new Step("pack", KvmSteps::pack),
             new Step("balloon", KvmSteps::balloon),
             new Step("sleep", KvmSteps::sleep),
+            new Step("application", ApplicationStep::run),
             // Steps that need the second node come last, so that the others run without it.
             new Step("migrate", KvmSteps::migrate),
             new Step("vcpus", KvmSteps::vcpus),

@@ -17,6 +17,7 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.node.JvmNode;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.vm.worker.Breakpoint;
 import dev.stardust.vm.worker.FakeWorkers;
 import dev.stardust.vm.worker.RunningWorker;
 import dev.stardust.vm.worker.WorkerLauncher;
@@ -201,6 +202,11 @@ public final class JvmCluster extends LocalCluster {
                 "the lease of " + name + " has expired",
                 Operator.LIMIT_MS,
                 () -> commit(operator().at(), new Op.LeaseEnd(LeaseKeeper.leaseOf(id), "not renewed")));
+    }
+
+    /** Delays a step of a host's fake workers. */
+    public Breakpoint breakAt(String host, String step) {
+        return workers(member(host)).breakAt(step);
     }
 
     /** Kills the worker of a VM, and thus also the other VMs in that worker. */

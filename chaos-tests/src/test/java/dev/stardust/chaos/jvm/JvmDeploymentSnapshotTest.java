@@ -6,15 +6,28 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.s3.S3Server;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RestoreEntry;
+import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.worker.Breakpoint;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** A file of the fake guest reaches its disk only at a sync, so an unsynced one shows that memory was resumed. */
@@ -142,6 +155,46 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    void aTokenNeedsRightsToBothNames() throws Exception {
+        user.with("deploy --name ann-shop", shop("old", "")).ok();
+        user.out("deployment snapshot ann-shop");
+        Cli ann = tokenOf("ann");
+        ann.run("deployment", "clone", "ann-shop@1", "bob-pr").refused(7, "bob-pr");
+        tokenOf("bob").run("deployment", "clone", "ann-shop@1", "bob-pr").refused(7, "ann-shop");
+        ann.run("deployment", "clone", "ann-shop@1", "ann-pr").ok();
+        assertEquals("ann-pr\nann-shop\n", user.out("deployment ls -q"));
+    }
+
+    private Cli tokenOf(String name) throws Exception {
+        String token = user.out("token create " + name + " --role operator --prefix " + name + " --format {{.token}}");
+        Path file = Files.writeString(cluster.folder().resolve(name), token);
+        return Cli.of(cluster, user.at()).withVariables(Map.of("STARDUST_TOKEN_FILE", file.toString()));
+    }
+
+    @Test
+    void aBackupKeepsSnapshotsAndClones(@TempDir Path directory) throws Exception {
+        deployWithData("");
+        user.out("deployment clone shop pr");
+        shell("db", "echo second >/data/row; sync");
+        String url = S3Server.shared().url(UUID.randomUUID().toString());
+        for (Member host : cluster.members()) {
+            S3Server.authorize(host.data());
+        }
+        user.out("cluster backup --to " + url);
+        try (JvmCluster fresh = new JvmCluster(directory)) {
+            S3Server.authorize(fresh.add(1, LocalCluster.freePortBase(1)).data());
+            fresh.form(Operator.LIMIT_MS);
+            Operator there = fresh.operator();
+            there.out("cluster restore --yes --from " + url);
+            assertEquals(
+                    "shop@1",
+                    there.get("/deployments/pr").path("summary").path("cloneOf").asText());
+            there.out("deployment restore shop shop@1 --forget");
+            assertEquals("first\ncached\n", there.shell("db", "cat /data/row; cat /data/cache"));
+        }
+    }
+
+    @Test
     void scheduledSnapshotsKeepOnlyTheNewest() throws Exception {
         deployWithData("");
         user.out("deployment snapshot shop");
@@ -154,23 +207,77 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
 
     /** The leader is also the host of the database, which the next leader must start elsewhere. */
     @ParameterizedTest
-    @EnumSource(RestoreEntry.Phase.class)
+    @EnumSource(names = {"RESETTING", "STARTING"})
     void theNextLeaderFinishesARestore(RestoreEntry.Phase phase) throws Exception {
+        assertRestoreSurvives("node-2", phase);
+    }
+
+    @Tag("soak")
+    @ParameterizedTest
+    @EnumSource(names = {"RESETTING", "STARTING"})
+    void aRestoreReplacesALostHost(RestoreEntry.Phase phase) throws Exception {
+        assertRestoreSurvives("node-1", phase);
+    }
+
+    /** The restore cannot finish before the loss of node-2, because the web server does not start until then. */
+    private void assertRestoreSurvives(String leader, RestoreEntry.Phase phase) throws Exception {
         deployWithData("");
         user.out("deployment snapshot shop");
         shell("db", "echo second >/data/row; sync");
-        cluster.electLeader("node-2");
-        Future<Cli.Answer> restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
-        while (!restore.isDone()
-                && state().find(Kind.RESTORES, "shop")
-                        .filter(stored -> stored.phase() == phase)
-                        .isEmpty()) {
-            Thread.sleep(1);
+        cluster.electLeader(leader);
+        Future<Cli.Answer> restore;
+        try (Breakpoint unused = cluster.breakAt("node-3", Breakpoint.CREATE)) {
+            restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
+            while (!restore.isDone()
+                    && state().find(Kind.RESTORES, "shop")
+                            .filter(stored -> stored.phase().compareTo(phase) >= 0)
+                            .isEmpty()) {
+                Thread.sleep(1);
+            }
+            cluster.loseHost("node-2");
         }
-        cluster.loseHost("node-2");
         restore.get().ok();
         await("the database has left its host", () -> !user.of("db", "host").equals("node-2"));
         assertEquals("first\n", shell("db", "cat /data/row"));
         assertVersion("old", "web");
+    }
+
+    @Test
+    void theLossOfTheLeaderAtTheBarrierLeavesNothingPaused() throws Exception {
+        aLostHostLeavesNothingPaused("node-2", BaseExport.HOLD);
+    }
+
+    /** The database's host is lost while the web server is at a step of its snapshot. */
+    @Tag("soak")
+    @ParameterizedTest
+    @CsvSource({
+        "node-2," + BaseExport.AHEAD,
+        "node-2," + BaseExport.MOMENT,
+        "node-2," + BaseExport.DONE,
+        "node-1," + BaseExport.AHEAD,
+        "node-1," + BaseExport.HOLD,
+        "node-1," + BaseExport.MOMENT,
+        "node-1," + BaseExport.DONE
+    })
+    void aLostHostLeavesNothingPaused(String leader, String step) throws Exception {
+        deployWithData("");
+        user.awaitFailoverReady("db");
+        cluster.electLeader(leader);
+        Future<Cli.Answer> snapshot;
+        try (Breakpoint breakpoint = cluster.breakAt("node-3", step)) {
+            snapshot = inBackground(() -> user.type("deployment snapshot shop"));
+            await("the web server is at " + step, breakpoint::isReached);
+            cluster.loseHost("node-2");
+        }
+        Cli.Answer result = snapshot.get();
+        assertEquals(result.out(), user.out("deployment snapshots -q"), result::toString);
+        assertEquals("runs\n", shell("web", "echo runs"));
+        await("the database has failed over", () -> !user.of("db", "host").equals("node-2"));
+        assertEquals("first\n", shell("db", "cat /data/row"));
+
+        String saved = result.code() == 0 ? result.out() : user.out("deployment snapshot shop");
+        shell("db", "echo second >/data/row; sync");
+        user.out("deployment restore shop " + saved.strip() + " --forget");
+        assertEquals("first\n", shell("db", "cat /data/row"));
     }
 }

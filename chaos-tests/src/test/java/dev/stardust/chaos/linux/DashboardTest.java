@@ -221,6 +221,8 @@ class DashboardTest {
         user.go("deployments/app-copy");
         page.await("main", "clone of app@1");
         page.await(".meter", "3 of 3");
+        user.go("deployments/app/snapshots");
+        page.await("td", "app@1");
         admin.out("deployment rm --force app-copy");
     }
 

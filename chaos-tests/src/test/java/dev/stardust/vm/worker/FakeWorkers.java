@@ -12,6 +12,7 @@ import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,6 +31,7 @@ public final class FakeWorkers implements WorkerLauncher {
     private static final long EXIT_S = 60;
 
     private final Map<Path, Worker> workers = new ConcurrentHashMap<>();
+    private volatile Breakpoint breakpoint = new Breakpoint("none");
 
     @Override
     public RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
@@ -65,12 +67,26 @@ public final class FakeWorkers implements WorkerLauncher {
                         worker.exited.copy().orTimeout(EXIT_S, TimeUnit.SECONDS).join());
     }
 
-    private static BuiltMachine create(
-            CreateMachine spec, DiskOpener opener, MachineListener listener, EventSink events) throws IOException {
+    /** Replaces the previous breakpoint. */
+    public Breakpoint breakAt(String step) {
+        breakpoint = new Breakpoint(step);
+        return breakpoint;
+    }
+
+    private Map<String, WorkerOp> ops() {
+        Map<String, WorkerOp> ops = new HashMap<>(JvmNode.workerOps());
+        ops.replaceAll((name, op) ->
+                (args, vm, events) -> breakpoint.before(name).thenCompose(released -> op.handle(args, vm, events)));
+        return ops;
+    }
+
+    private BuiltMachine create(CreateMachine spec, DiskOpener opener, MachineListener listener, EventSink events)
+            throws IOException {
         if (spec.container() || spec.arrives() || spec.persistent() != null || spec.window() != null) {
             throw new IOException(
                     "the fake runtime has no containers, lazy loading, persistent memory or DAX: use JvmCluster.withRealGuests");
         }
+        breakpoint.before(Breakpoint.CREATE).toCompletableFuture().join();
         Resources opened = new Resources();
         try {
             List<BlockBackend> disks = new MachineParts(spec, opener, events, opened).disks();
@@ -84,7 +100,7 @@ public final class FakeWorkers implements WorkerLauncher {
         }
     }
 
-    private static final class Worker implements RunningWorker {
+    private final class Worker implements RunningWorker {
         private final Path directory;
         private final Thread thread;
         private final CompletableFuture<Void> exited = new CompletableFuture<>();
@@ -107,7 +123,7 @@ public final class FakeWorkers implements WorkerLauncher {
                                 directory,
                                 self,
                                 (spec, listener, events) -> create(spec, disks, listener, events),
-                                JvmNode.workerOps(),
+                                ops(),
                                 fenced ? this::fence : null)) {
                     try {
                         self.write(directory);

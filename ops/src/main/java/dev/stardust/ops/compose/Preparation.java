@@ -101,8 +101,8 @@ public final class Preparation {
             workstation.shareDirectories(mode.includes(Mode.PLAN));
         }
         boolean complete = true;
-        // One service may use the image that another one builds.
         keepBuildsPrivate();
+        // One service may use the image that another one builds.
         for (ServiceImage image : compose.images().stream()
                 .sorted(Comparator.comparing(each -> each.build() == null))
                 .toList()) {

@@ -25,7 +25,7 @@ public final class CloneExpiry implements AutoCloseable {
     }
 
     /** The services that remove a clone. */
-    public record Services(Catalog catalog, EventLog events, Supplier<DeploymentChanges> changes) {}
+    public record Services(Catalog catalog, EventLog events, Supplier<DeploymentTeardown> teardown) {}
 
     private static void removeExpired(Services services) {
         if (services.catalog().leaderTerm().isEmpty()
@@ -38,7 +38,7 @@ public final class CloneExpiry implements AutoCloseable {
                                 .toCompletableFuture()
                                 .join())
                         .stream()
-                        .map(name -> services.changes()
+                        .map(name -> services.teardown()
                                 .get()
                                 .remove(name, true)
                                 .thenRun(() -> services.events()

@@ -1,8 +1,5 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.chunk.ring.AsyncPermits;
-import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -12,50 +9,23 @@ import dev.stardust.ops.compose.Binds;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.Plan;
-import dev.stardust.ops.resource.Named;
-import dev.stardust.ops.resource.Vms;
-import dev.stardust.ops.vm.VmService;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
-import dev.stardust.vm.catalog.ScheduleEntry;
-import dev.stardust.vm.catalog.SecretReferences;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.spec.Rules;
-import dev.stardust.vm.spec.StartOrder;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
-/** Scales, promotes, rolls back, stops, starts and removes an existing deployment, and sets its quota. */
-public record DeploymentChanges(
-        Supplier<Catalog> catalog,
-        VmService vms,
-        DeploymentService deployments,
-        DeploymentViews views,
-        CloneRemoval clones) {
-    /** Further requests wait here, because they would time out in the scheduler's queue. */
-    private static final int MAX_OPEN_REQUESTS = 200;
-
-    private static final int MAX_FAILURES = 20;
-
+/** Scales, promotes, rolls back and starts an existing deployment, and sets its quota. */
+public record DeploymentChanges(Supplier<Catalog> catalog, DeploymentService deployments) {
     private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
         return catalog.get().current().thenApply(picture -> {
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
@@ -108,79 +78,9 @@ public record DeploymentChanges(
         });
     }
 
-    /** Tries every VM, also after a failure. */
-    public CompletionStage<Plan> stop(String name, String caller) {
-        if (isHeld(name)) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "cannot stop deployment " + name
-                            + ": its update is held after the canaries. Promote it or roll it back first, or stop single VMs with 'stardust stop'");
-        }
-        Map<String, String> failures = new ConcurrentSkipListMap<>();
-        return suspendJobs(name)
-                .thenCompose(suspended -> views.get(name))
-                .thenCompose(details -> inStopOrder(
-                        details.vms(), vm -> vms.shutDown(vm.name(), caller).exceptionally(failure -> {
-                            // The host of a VM that a deploy has not reached does not know it.
-                            if (!(Causes.of(failure) instanceof ClusterException e
-                                    && e.code() == ErrorCode.NOT_FOUND)) {
-                                failures.put(vm.name(), "cannot stop " + vm.name() + ": " + Causes.text(failure));
-                            }
-                            return null;
-                        })))
-                .thenCompose(done -> views.get(name))
-                .thenApply(details -> {
-                    if (!failures.isEmpty()) {
-                        throw new ClusterException(
-                                ErrorCode.REFUSED,
-                                failures.values().stream().limit(MAX_FAILURES).collect(Collectors.joining("\n")));
-                    }
-                    return new Plan(name, List.of(), null, null, details.vms());
-                });
-    }
-
-    private CompletionStage<Void> suspendJobs(String name) {
-        return catalog.get()
-                .change(
-                        "suspending the jobs of " + name,
-                        picture -> new Change<>(
-                                List.of(picture.unchanged(Kind.DEPLOYMENTS, name)),
-                                picture.index().vmsOf(name).stream()
-                                                .anyMatch(vm -> picture.vms()
-                                                                .get(vm)
-                                                                .ruled()
-                                                                .schedule()
-                                                        != null)
-                                        ? List.of(Kind.SCHEDULES.put(name, ScheduleEntry.SUSPENDED))
-                                        : List.of(),
-                                null));
-    }
-
-    private boolean isHeld(String name) {
-        return RolloutEntry.held(catalog.get().now(), name).isPresent();
-    }
-
-    /** Acts on each VM after all VMs that depend on it. */
-    private CompletionStage<Void> inStopOrder(List<Vms.Vm> all, Function<Vms.Vm, CompletionStage<Named>> action) {
-        Picture picture = catalog.get().now();
-        Function<Vms.Vm, Rules> rules =
-                vm -> picture.find(Kind.VMS, vm.name()).map(VmEntry::ruled).orElse(Rules.NONE);
-        List<List<Vms.Vm>> stages = new StartOrder(all.stream().map(rules)).stages(all, rules);
-        AsyncPermits permits = new AsyncPermits(MAX_OPEN_REQUESTS);
-        CompletionStage<Void> done = CompletableFuture.completedStage(null);
-        for (int i = stages.size() - 1; i >= 0; i--) {
-            List<Vms.Vm> stage = stages.get(i);
-            // Asynchronous, because a long run of requests that fail at once would overflow the stack.
-            done = done.thenCompose(before -> CompletableFuture.allOf(stage.stream()
-                    .map(vm -> permits.run(() -> Hosts.later(Duration.ZERO, () -> action.apply(vm))))
-                    .toArray(CompletableFuture[]::new)));
-        }
-        return done;
-    }
-
     public CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
         return history(name).thenCompose(all -> {
-            if (number == null && isHeld(name)) {
+            if (number == null && RolloutEntry.held(catalog.get().now(), name).isPresent()) {
                 return deployments.starter().release(name, true, job::partial);
             }
             Integer wanted = number == null ? previousRevision(all) : number;
@@ -244,63 +144,5 @@ public record DeploymentChanges(
                     quota.equals(before) ? List.of() : List.of(write),
                     DeploymentViews.limits(quota));
         });
-    }
-
-    private CompletionStage<Void> cancelRestore(String name) {
-        return catalog.get()
-                .change(
-                        "cancelling the restore of " + name,
-                        picture -> new Change<>(
-                                List.of(),
-                                picture.find(Kind.RESTORES, name).stream()
-                                        .map(restore -> Kind.RESTORES.delete(name))
-                                        .toList(),
-                                null));
-    }
-
-    /** Removes no VM unless all of them may be removed. */
-    public CompletionStage<Named> remove(String name, boolean force) {
-        return views.get(name)
-                .thenCompose(details -> {
-                    details.vms().stream()
-                            .filter(vm -> !force
-                                    && !Set.of("stopped", "ended", "failed").contains(vm.state()))
-                            .findFirst()
-                            .ifPresent(vm -> {
-                                throw new ClusterException(
-                                        ErrorCode.CONFLICT,
-                                        "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
-                                                + ". Stop its VMs first, or add --force");
-                            });
-                    return cancelRestore(name)
-                            .thenCompose(cancelled -> inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force)));
-                })
-                .thenCompose(gone -> clones.removeParts(name))
-                .thenCompose(gone -> catalog.get().change("removing deployment " + name, picture -> {
-                    if (!picture.index().vmsOf(name).isEmpty()) {
-                        throw new ClusterException(
-                                ErrorCode.CONFLICT,
-                                "cannot remove deployment " + name + ": it was deployed again during the removal");
-                    }
-                    List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
-                    then.add(Kind.ROLLOUTS.delete(name));
-                    Stream.of(Kind.SCHEDULES, Kind.SNAPSHOT_SCHEDULES, Kind.CLONES, Kind.ADDRESS_SWAPS)
-                            .forEach(kind -> then.add(kind.delete(name)));
-                    then.addAll(DeploymentStatus.deleteSteps(picture, name));
-                    Revision.all(picture, name)
-                            .keySet()
-                            .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
-                    Set<String> named =
-                            SecretReferences.namedBy(Revision.all(picture, name).values());
-                    if (!named.isEmpty()) {
-                        then.addAll(SecretReferences.deleteUnused(
-                                        picture.with(then), version -> named.contains(version.getKey()))
-                                .then());
-                    }
-                    return new Change<>(
-                            List.of(picture.unchanged(Kind.DEPLOYMENTS, name), picture.unchanged(Kind.ROLLOUTS, name)),
-                            then,
-                            new Named(name));
-                }));
     }
 }

@@ -143,7 +143,8 @@ final class NodeService implements AutoCloseable {
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, session::currentMember);
         backups = new ScheduledBackups(() -> session.currentMember().map(ServiceWiring::backupRunner));
-        cloneExpiry = new CloneExpiry(() -> session.currentMember().map(ServiceWiring::cloneExpiry));
+        cloneExpiry = new CloneExpiry(
+                () -> session.currentMember().map(member -> ServiceWiring.cloneExpiry(settings, member)));
     }
 
     private void addAccessRoutes(AuditLog audit) {

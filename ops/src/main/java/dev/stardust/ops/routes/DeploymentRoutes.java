@@ -5,6 +5,7 @@ import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.deployment.DeploymentChanges;
 import dev.stardust.ops.deployment.DeploymentService;
+import dev.stardust.ops.deployment.DeploymentTeardown;
 import dev.stardust.ops.deployment.DeploymentViews;
 import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.resource.Deployments;
@@ -18,7 +19,11 @@ import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests for deployments and deployment files, and the request that runs a single VM. */
 record DeploymentRoutes(
-        DeploymentService deployments, DeploymentViews views, DeploymentChanges changes, VmStarter starter) {
+        DeploymentService deployments,
+        DeploymentViews views,
+        DeploymentChanges changes,
+        DeploymentTeardown teardown,
+        VmStarter starter) {
     void addTo(Routes routes) {
         routes.on(
                         Deployments.VALIDATE,
@@ -49,10 +54,10 @@ record DeploymentRoutes(
                         call -> changes.rollBack(
                                 call.word("deployment"), call.body().revision(), call.job()))
                 .on(Deployments.PROMOTE, call -> changes.promote(call.word("deployment"), call.job()))
-                .on(Deployments.STOP, call -> changes.stop(call.word("deployment"), RequestAudit.caller(call)))
+                .on(Deployments.STOP, call -> teardown.stop(call.word("deployment"), RequestAudit.caller(call)))
                 .on(Deployments.START, call -> changes.start(call.word("deployment"), call.job()))
                 .on(Deployments.QUOTA, call -> changes.setQuota(call.word("deployment"), call.body()))
-                .on(Deployments.REMOVE, call -> changes.remove(call.word("deployment"), call.is("force")));
+                .on(Deployments.REMOVE, call -> teardown.remove(call.word("deployment"), call.is("force")));
     }
 
     private CompletionStage<Deployments.Plan> deploy(Call<String> call) {

@@ -40,6 +40,7 @@ import dev.stardust.ops.deployment.DeploymentChanges;
 import dev.stardust.ops.deployment.DeploymentRestorer;
 import dev.stardust.ops.deployment.DeploymentService;
 import dev.stardust.ops.deployment.DeploymentSnapshotService;
+import dev.stardust.ops.deployment.DeploymentTeardown;
 import dev.stardust.ops.deployment.DeploymentViews;
 import dev.stardust.ops.deployment.ProjectConverter;
 import dev.stardust.ops.deployment.SpecResolver;
@@ -221,11 +222,7 @@ public final class ServiceWiring {
                 new DeploymentService(catalog, eventLog, resolver, starter, new FileServerImage(imports));
         DeploymentViews views = new DeploymentViews(catalog, vms);
         BundleReader bundles = new BundleReader(settings, catalog, jobs, web);
-        new DeploymentRoutes(
-                        deployments,
-                        views,
-                        new DeploymentChanges(catalog, vms, deployments, views, cloneRemoval()),
-                        starter)
+        new DeploymentRoutes(deployments, views, new DeploymentChanges(catalog, deployments), teardown(), starter)
                 .addTo(routes);
         DeploymentSnapshotService wholeSnapshots = new DeploymentSnapshotService(catalog, leader, snapshots);
         new DeploymentSnapshotRoutes(
@@ -319,13 +316,15 @@ public final class ServiceWiring {
     }
 
     /** Returns what the removal of expired clones needs. */
-    public static CloneExpiry.Services cloneExpiry(Member member) {
-        return new CloneExpiry.Services(member.catalog(), member.keepers().events(), () -> {
-            ServiceWiring wiring = new ServiceWiring(null, () -> member);
-            VmService vms = wiring.vmService();
-            return new DeploymentChanges(
-                    wiring.catalog, vms, null, new DeploymentViews(wiring.catalog, vms), wiring.cloneRemoval());
-        });
+    public static CloneExpiry.Services cloneExpiry(Settings settings, Member member) {
+        return new CloneExpiry.Services(
+                member.catalog(), member.keepers().events(), () -> new ServiceWiring(settings, () -> member)
+                        .teardown());
+    }
+
+    private DeploymentTeardown teardown() {
+        VmService vms = vmService();
+        return new DeploymentTeardown(catalog, vms, new DeploymentViews(catalog, vms), cloneRemoval());
     }
 
     private VmService vmService() {

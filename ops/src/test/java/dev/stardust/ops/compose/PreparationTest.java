@@ -30,6 +30,7 @@ class PreparationTest {
     Path directory;
 
     private final FakeCluster cluster = new FakeCluster();
+    private String project = "shop";
     private Translation translation;
 
     private Preparation.Result prepare(Mode mode, String services) throws IOException {
@@ -41,7 +42,7 @@ class PreparationTest {
                 Map.of("KEY", "value"),
                 List.of(),
                 List.of(),
-                "shop",
+                project,
                 false,
                 file -> text,
                 false));
@@ -124,6 +125,21 @@ class PreparationTest {
         assertEquals(
                 "docker.io/library/app:latest",
                 cluster.images.get(translation.images().get(1).name()));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"shop, app", "shop-clone, shop-clone-app"})
+    void aCloneBuildsANamedImageUnderItsOwnName(String deployment, String image) throws IOException {
+        project = deployment;
+        prepare(Mode.REBUILD, "a: {image: app, build: .}, b: {image: app}");
+        assertEquals(
+                List.of("create directories", "build " + image),
+                cluster.changes.stream()
+                        .filter(change -> !change.equals("store"))
+                        .toList());
+        assertEquals(
+                List.of(image, image),
+                translation.images().stream().map(ServiceImage::name).toList());
     }
 
     @Test

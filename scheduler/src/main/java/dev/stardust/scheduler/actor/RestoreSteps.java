@@ -55,6 +55,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long NODE_EXIT_NS = TimeUnit.SECONDS.toNanos(3);
 
     /** Whether a VM cannot be running, because its host is dead. */
     static boolean isKilled(Picture picture, RestoreEntry entry, String vm) {
@@ -201,6 +202,7 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
         StartGate start = new StartGate(spec, nowMs());
         HealthGate health = HealthGate.untilVerdict(spec, StartGate.BOOT_S, nowMs(), Integer.MAX_VALUE);
         Retry again = RetryPolicy.POLL.withinSeconds(StartGate.BOOT_S).start();
+        boolean failedBefore = false;
         for (VmReply reply = started; ; LockSupport.parkNanos(POLL_NS)) {
             Picture picture = current.get();
             if (!picture.placements().containsKey(vm)) {
@@ -222,6 +224,11 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                     return verdict;
                 }
             } else if (isTransient(reply) && again.failed()) {
+                reply = start(vm).join();
+            } else if (!failedBefore && reply.startWasTried()) {
+                // A node that is exiting fails its starts. The next request reaches its successor, or times out.
+                failedBefore = true;
+                LockSupport.parkNanos(NODE_EXIT_NS);
                 reply = start(vm).join();
             } else {
                 return Optional.of(reply);
