@@ -89,7 +89,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         assertEquals("second\n", shell("db", "cat /data/row"));
         assertVersion("new", "web");
         assertEquals("shop@1\nshop@2\n", user.out("deployment snapshots shop -q"));
-        user.type("snapshot rm db-1").refused(4, "stardust deployment rm shop@1");
+        user.type("snapshot rm web-1").refused(4, "stardust deployment rm shop@1");
     }
 
     @Test
@@ -159,8 +159,8 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.with("deploy --name ann-shop", shop("old", "")).ok();
         user.out("deployment snapshot ann-shop");
         Cli ann = tokenOf("ann");
-        ann.run("deployment", "clone", "ann-shop@1", "bob-pr").refused(7, "bob-pr");
-        tokenOf("bob").run("deployment", "clone", "ann-shop@1", "bob-pr").refused(7, "ann-shop");
+        ann.run("deployment", "clone", "ann-shop@1", "bob-pr").refused(6, "bob-pr");
+        tokenOf("bob").run("deployment", "clone", "ann-shop@1", "bob-pr").refused(6, "ann-shop");
         ann.run("deployment", "clone", "ann-shop@1", "ann-pr").ok();
         assertEquals("ann-pr\nann-shop\n", user.out("deployment ls -q"));
     }

@@ -132,11 +132,7 @@ class PreparationTest {
     void aCloneBuildsANamedImageUnderItsOwnName(String deployment, String image) throws IOException {
         project = deployment;
         prepare(Mode.REBUILD, "a: {image: app, build: .}, b: {image: app}");
-        assertEquals(
-                List.of("create directories", "build " + image),
-                cluster.changes.stream()
-                        .filter(change -> !change.equals("store"))
-                        .toList());
+        assertEquals(List.of("build " + image), cluster.changes);
         assertEquals(
                 List.of(image, image),
                 translation.images().stream().map(ServiceImage::name).toList());

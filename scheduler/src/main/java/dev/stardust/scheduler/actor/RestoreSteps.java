@@ -182,12 +182,27 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 }
             }
         }
-        return Optional.of(failures);
+        // A host may have died while later VMs started.
+        Picture last = current.get();
+        return entry.started().stream().anyMatch(vm -> isLost(last, entry, vm))
+                ? Optional.empty()
+                : Optional.of(failures);
+    }
+
+    private static boolean isLost(Picture picture, RestoreEntry entry, String vm) {
+        return picture.placements().containsKey(vm)
+                && picture.find(Kind.GUARDS, vm).isEmpty()
+                && isKilled(picture, entry, vm);
     }
 
     /** An earlier leader may have started the VM. One that has run since its reset boots, so memory is never resumed twice. */
     private CompletableFuture<VmReply> start(String vm) {
         Picture picture = current.get();
+        if (picture.find(Kind.PLACEMENTS, vm)
+                .filter(place -> picture.living().contains(place.host()))
+                .isEmpty()) {
+            return CompletableFuture.completedFuture(VmReply.failed(vm, ErrorCode.TIMEOUT, "its host is down"));
+        }
         return CompletableFuture.completedFuture(vm)
                 .thenCompose(name -> hosts.look(picture.placed(vm).host(), vm))
                 .thenCompose(
@@ -210,7 +225,7 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
             }
             String host = picture.placed(vm).host();
             boolean failsOver = picture.find(Kind.GUARDS, vm).isPresent();
-            if (!failsOver && isKilled(picture, entry, vm)) {
+            if (isLost(picture, entry, vm)) {
                 return Optional.empty();
             }
             if (!failsOver && picture.stateOf(host) == HostState.DEAD) {
