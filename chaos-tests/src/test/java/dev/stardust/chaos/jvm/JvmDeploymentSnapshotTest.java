@@ -226,7 +226,8 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         shell("db", "echo second >/data/row; sync");
         cluster.electLeader(leader);
         Future<Cli.Answer> restore;
-        try (Breakpoint unused = cluster.breakAt("node-3", Breakpoint.CREATE)) {
+        Breakpoint breakpoint = cluster.breakAt("node-3", Breakpoint.CREATE);
+        try (breakpoint) {
             restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
             while (!restore.isDone()
                     && state().find(Kind.RESTORES, "shop")
