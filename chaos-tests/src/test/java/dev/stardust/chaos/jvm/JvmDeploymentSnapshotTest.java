@@ -156,7 +156,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
 
     @Test
     void aTokenNeedsRightsToBothNames() throws Exception {
-        user.with("deploy --name ann-shop", shop("old", "")).ok();
+        user.with("deploy --name ann-shop", shop("old", "prefix: true\n")).ok();
         user.out("deployment snapshot ann-shop");
         Cli ann = tokenOf("ann");
         ann.run("deployment", "clone", "ann-shop@1", "bob-pr").refused(6, "bob-pr");
