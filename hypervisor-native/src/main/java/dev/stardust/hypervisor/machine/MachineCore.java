@@ -59,6 +59,8 @@ final class MachineCore implements AutoCloseable {
         KvmSystem kvm = KvmSystem.shared();
         memory = resources.add(openMemory(shape));
         vm = resources.add(kvm.createVm());
+        // Closing the VM waits, unkillably, for KVM's asynchronous page faults, and those wait for the lazy loader.
+        resources.add(memory::stopLoading);
         vm.setTssAddress(TSS_ADDRESS, IDENTITY_MAP_ADDRESS);
         slots = new MemorySlots(vm, memory);
         vm.createIrqchip();

@@ -5,7 +5,7 @@ public interface Arrival extends AutoCloseable {
     /** Returns whether loading is complete, so that no more parts will be mapped. */
     boolean isWhole();
 
-    /** Stops loading, complete or not. No part is mapped after this returns. */
+    /** Stops loading, complete or not. No part is mapped after this returns. May be called again. */
     @Override
     void close();
 }

@@ -164,6 +164,13 @@ public final class GuestMemory implements AutoCloseable {
         arrival = bringer;
     }
 
+    /** Closes the lazy loader. Missing pages then read as zeros, so the guest must never run again. Internal: not part of the supported API. */
+    public void stopLoading() {
+        if (arrival != null) {
+            arrival.close();
+        }
+    }
+
     /** Returns whether the base is still being loaded lazily. No memory can be freed until it is complete. */
     public boolean isLoading() {
         return arrival != null && !arrival.isWhole();
@@ -451,9 +458,7 @@ public final class GuestMemory implements AutoCloseable {
     public void close() {
         List<MemoryBlock> all = blocks();
         blocks = new MemoryBlock[0];
-        if (arrival != null) {
-            arrival.close();
-        }
+        stopLoading();
         all.forEach(MemoryBlock::close);
     }
 

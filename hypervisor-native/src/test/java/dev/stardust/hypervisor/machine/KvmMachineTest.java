@@ -11,8 +11,11 @@ import dev.stardust.hypervisor.boot.TestElf;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineSpec.Disk;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.memory.Arrival;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
+import java.io.File;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +24,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -383,6 +387,40 @@ class KvmMachineTest {
                     MachineSpec.of("a", 8, dir.resolve("l")).withBoot(BootSpec.of(dir.resolve("no"), "")), "kernel");
         }
         assertTrue(descriptors() <= descriptors + 2, descriptors + " descriptors before, " + descriptors() + " after");
+    }
+
+    /** In the other order, a page fault that waits for the loader blocks the process for ever. */
+    @Test
+    void theLazyLoaderIsClosedBeforeTheKvmVm() throws Exception {
+        KvmMachine machine = machine("counter");
+        List<Long> openVms = new CopyOnWriteArrayList<>();
+        machine.memory().arrivesBy(new Arrival() {
+            @Override
+            public boolean isWhole() {
+                return false;
+            }
+
+            @Override
+            public void close() {
+                openVms.add(kvmVms());
+            }
+        });
+        long running = kvmVms();
+        machines.remove(machine);
+        get(machine.destroy());
+        assertEquals(List.of(running, running - 1), List.of(openVms.get(0), kvmVms()));
+    }
+
+    private static long kvmVms() {
+        return Stream.of(new File("/proc/self/fd").listFiles())
+                .filter(fd -> {
+                    try {
+                        return Files.readSymbolicLink(fd.toPath()).toString().equals("anon_inode:kvm-vm");
+                    } catch (IOException closedMeanwhile) {
+                        return false;
+                    }
+                })
+                .count();
     }
 
     private void cycle() throws Exception {
