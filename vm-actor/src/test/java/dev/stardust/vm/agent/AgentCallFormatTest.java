@@ -103,6 +103,30 @@ final class AgentCallFormatTest {
         }
     }
 
+    @Test
+    void aKernelBootHasItsGoldenBytes(@TempDir Path folder) throws Exception {
+        UnixDomainSocketAddress address = UnixDomainSocketAddress.of(folder.resolve("agent.sock"));
+        try (ServerSocketChannel server =
+                        ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(address);
+                SocketChannel host = SocketChannel.open(address);
+                SocketChannel guest = server.accept()) {
+            AgentFrame.Reader sent = new AgentFrame.Reader(guest);
+            CompletionStage<GuestAgent> connecting = GuestAgent.connect(host, "web", 60_000);
+            reply(guest, 65, 0, HEX.formatHex(sent.read().payload()) + "4600" + "01000000" + "02");
+            GuestAgent agent = await(connecting);
+            assertTrue(agent.awaitsBoot() && agent.isBeforeDisks());
+
+            CompletionStage<Void> booting = agent.boot("a", new byte[] {7});
+            expect(
+                    sent,
+                    5,
+                    1,
+                    "0300" + "01000000" + "61" + "1600" + "01000000" + "07" + "1300" + "08000000" + "2100000000000000");
+            reply(guest, 70, 1, "");
+            await(booting);
+        }
+    }
+
     private static <T> T await(CompletionStage<T> stage) throws Exception {
         return stage.toCompletableFuture().get();
     }
