@@ -17,6 +17,8 @@ import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -104,6 +106,9 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
             cluster.run("secret set shop-db-password " + Files.writeString(cluster.file("password"), "password"));
             deploy("shop", ORIGINAL_PORT);
             sql("shop", FILL.formatted((long) mib * ROWS_PER_MIB));
+            // Otherwise each clone would repeat the load from the database's log, and then vacuum the table.
+            sql("shop", "vacuum analyze");
+            sql("shop", "checkpoint");
             measure(report);
         }
         report.write(Report.home());
@@ -121,7 +126,7 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
         cluster.run("cp shop-db:/data/dump " + cluster.file("dump"));
 
         Timings timings = new Timings();
-        long mostBytes = 0;
+        List<Long> addedBytes = new ArrayList<>();
         for (int round = 0; round <= rounds; round++) {
             timings.add(DUMP, loadDump());
             TimeUnit.SECONDS.sleep(REST_S);
@@ -131,15 +136,17 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
                 awaitOrders();
             });
             TimeUnit.SECONDS.sleep(REST_S);
-            mostBytes = Math.max(mostBytes, usedBytes() - before);
+            addedBytes.add(usedBytes() - before);
             requireAllRows("copy");
             cluster.run("deployment rm --force copy");
         }
+        long mostBytes = Collections.max(addedBytes.subList(1, addedBytes.size()));
         report.add("Time until the copy's first correct response:")
                 .add(timings.comparedWith(DUMP))
                 .add(String.format(
                         Locale.ROOT,
-                        "A clone added at most %s on all hosts together, which is %.1f%% of the database.",
+                        "The first clone added %s on all hosts together. A further one added at most %s, which is %.1f%% of the database.",
+                        Units.bytes(addedBytes.get(0)),
                         Units.bytes(mostBytes),
                         100.0 * mostBytes / dataBytes));
     }
