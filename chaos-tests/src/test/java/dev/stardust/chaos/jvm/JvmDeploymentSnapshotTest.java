@@ -22,6 +22,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Future;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -135,6 +137,9 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.type("deployment clone shop@1 small").refused(6, "quota");
         user.type("deployment clone shop@1 shop").refused(4, "is taken");
         user.type("deployment clone shop@7 other").refused(3, "shop@7");
+        user.type("deployment restore shop db-1").refused(2, "'db-1'");
+        user.type("deployment schedule shop --every 0s").refused(2, "never");
+        user.type("deployment snapshots other").refused(3, "other");
         user.out("stop db");
         user.out(RUN + "reader -v rows:/data app");
         user.type("deployment restore shop shop@1").refused(4, "volume rows", "VM reader");
@@ -148,10 +153,37 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         deployWithData("- {name: tool, " + VM + "}\n");
         user.out("deployment snapshot shop");
         user.with("deploy", shop("old", "")).ok();
-        user.type("deployment restore shop shop@1").refused(6, "the disks of VM tool");
+        shell("tool", "echo unsaved >/note; sync");
+        Matcher saved = Pattern.compile("VM tool is saved as (\\S+)")
+                .matcher(user.type("deployment restore shop shop@1").ok().err());
+        assertTrue(saved.find());
+        user.out("snapshot restore tool " + saved.group(1) + " --forget");
+        assertEquals("unsaved\n", shell("tool", "cat /note"));
         user.out("deployment clone shop@1 pr");
         user.out("deployment rm --force shop");
+        user.type("deployment restore shop shop@1").refused(6, "saved first: rows", "--forget");
         user.type("deployment clone pr shop").refused(4, "still has snapshots");
+    }
+
+    @Test
+    void aSleepingVmSleepsAgain() throws Exception {
+        deployWithData("");
+        user.out("sleep db");
+        user.out("deployment clone shop pr");
+        assertEquals("sleeping", user.of("db", "state"));
+        assertEquals("cached\n", shell("pr-db", "cat /data/cache"));
+    }
+
+    @Test
+    void aJobThatStartsDuringASnapshotDoesNotFailIt() throws Exception {
+        deployWithData("- {name: job, " + VM + on("node-1") + ", schedule: '@monthly'}\n");
+        Future<String> snapshot;
+        try (Breakpoint breakpoint = cluster.breakAt("node-3", BaseExport.AHEAD)) {
+            snapshot = inBackground(() -> user.out("deployment snapshot shop"));
+            await("the web server is being saved", breakpoint::isReached);
+            user.out("start job");
+        }
+        assertEquals("shop@1\n", snapshot.get());
     }
 
     @Test

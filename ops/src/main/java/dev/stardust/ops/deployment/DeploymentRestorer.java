@@ -14,6 +14,7 @@ import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.RestoreDeployment;
 import dev.stardust.scheduler.actor.RestorePlan;
 import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
@@ -22,11 +23,11 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SaveRestrictions;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.CloneSettings;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Keeping;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -71,46 +72,49 @@ public record DeploymentRestorer(
         List<String> volumes = wanted.volumes().keySet().stream()
                 .filter(picture.volumes()::containsKey)
                 .toList();
-        if (picture.index().vmsOf(deployment).isEmpty() && volumes.isEmpty()) {
+        if (picture.index().vmsOf(deployment).isEmpty()) {
+            if (!volumes.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "nothing was restored: " + deployment + " has no VMs, so its volumes cannot be saved first: "
+                                + String.join(", ", volumes)
+                                + ". Copy those that you need with 'stardust volume clone', and add --forget");
+            }
             return CompletableFuture.completedStage(null);
         }
-        requireSavable(picture, wanted);
-        return snapshots
+        CompletionStage<?> saved = snapshots
                 .take(
                         deployment,
                         true,
                         "before the restore of " + wanted.snapshot(),
                         DeploymentSnapshot.Origin.RESTORE,
                         volumes)
-                .handle((saved, failure) -> {
-                    if (failure != null) {
-                        throw new ClusterException(
-                                ErrorCode.REFUSED,
-                                "nothing was restored, because the current state cannot be saved: "
-                                        + Causes.text(failure)
-                                        + ". To discard the current VMs and the content of their volumes, add --forget");
-                    }
-                    return report(deployment, news, "the current state is saved as " + saved.name(), job);
-                });
+                .thenApply(whole -> report(deployment, news, "the current state is saved as " + whole.name(), job));
+        for (String vm : outsideOfFile(picture, wanted)) {
+            var label = new SnapshotDesk.Label(
+                    null, "before the restore of " + wanted.snapshot(), false, false, null, true);
+            saved = saved.thenCompose(before -> snapshots.snapshots().get().create(vm, Keeping.WHOLE, label))
+                    .thenApply(own -> report(deployment, news, "VM " + vm + " is saved as " + own.getKey(), job));
+        }
+        return saved.exceptionally(failure -> {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "nothing was restored, because the current state cannot be saved: " + Causes.text(failure)
+                            + ". To discard the current VMs and the content of their volumes, add --forget");
+        });
     }
 
-    /** A snapshot includes only the VMs of the current revision. */
-    private static void requireSavable(Picture picture, RestorePlan.Wanted wanted) {
+    /** Returns the VMs that the restore replaces, but that a snapshot of the current revision does not include. */
+    private static List<String> outsideOfFile(Picture picture, RestorePlan.Wanted wanted) {
         Map.Entry<Integer, Revision> current =
                 Revision.all(picture, wanted.deployment()).lastEntry();
-        for (VmEntry vm : wanted.vms()) {
-            String name = vm.spec().name();
-            if (current != null
-                    && current.getValue().packed() != null
-                    && picture.vms().containsKey(name)
-                    && !current.getValue().vmNames().test(name)) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "the restore would replace the disks of VM " + name
-                                + ", which cannot be saved first because it is no longer in the file. Save it with 'stardust snapshot create "
-                                + name + "' if you need them, and remove it with 'stardust rm " + name + "'");
-            }
-        }
+        return current == null || current.getValue().packed() == null
+                ? List.of()
+                : wanted.vms().stream()
+                        .map(vm -> vm.spec().name())
+                        .filter(picture.vms()::containsKey)
+                        .filter(current.getValue().vmNames().negate())
+                        .toList();
     }
 
     public CompletionStage<Plan> clone(String deployment, DeploymentSnapshots.Clone request, Job job) {

@@ -102,7 +102,7 @@ final class RestoreExecutor {
             RestoreEntry entry = picture.all(Kind.RESTORES).get(deployment);
             try {
                 if (entry.phase() == Phase.STARTING) {
-                    report(entry, "starting the VMs");
+                    report(entry, "starting the VMs of " + deployment);
                     Optional<List<String>> failures = steps.startAll(entry);
                     if (failures.isPresent()) {
                         return failures.get();
@@ -112,7 +112,7 @@ final class RestoreExecutor {
                     refusals = null;
                     pause();
                 } else {
-                    report(entry, "stopping the VMs, and replacing their disks and volumes");
+                    report(entry, "giving the VMs of " + deployment + " the disks and volumes of " + entry.snapshot());
                     steps.resetAll(picture, deployment, entry);
                     enter(Phase.STARTING, picture);
                 }
@@ -124,7 +124,7 @@ final class RestoreExecutor {
                             "cannot restore " + deployment + " from " + entry.snapshot() + ": " + Causes.text(e)
                                     + "\nIts VMs may be only partly restored. Remove the cause, and restore it again with --forget, or remove it");
                 }
-                report(entry, "trying again: " + Causes.text(e));
+                report(entry, "repeating a request for a VM or volume, which failed: " + Causes.text(e));
                 pause();
             }
         }

@@ -71,12 +71,18 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 entry.volumes().keySet().stream().filter(picture.volumes()::containsKey),
                 volume -> replace(picture, volume, entry.volumes().get(volume)));
         requireLeader();
-        each(
-                all.stream().filter(entry.vms()::contains),
-                vm -> reset(
-                        picture,
-                        vm,
-                        entry.started().contains(vm) ? StopCause.DEPLOYMENT_RESTORE : StopCause.AS_IN_SNAPSHOT));
+        each(all.stream().filter(entry.vms()::contains), vm -> reset(picture, vm, causeOf(picture, entry, vm)));
+    }
+
+    private static StopCause causeOf(Picture picture, RestoreEntry entry, String name) {
+        VmEntry vm = picture.vms().get(name);
+        if (entry.started().contains(name)) {
+            return StopCause.DEPLOYMENT_RESTORE;
+        }
+        if (vm.ruled().schedule() == null) {
+            return StopCause.AS_IN_SNAPSHOT;
+        }
+        return picture.find(Kind.CLONES, vm.deployment()).isPresent() ? StopCause.JOB_OF_CLONE : StopCause.SCHEDULED;
     }
 
     private static void each(Stream<String> names, Function<String, CompletionStage<VmReply>> request) {

@@ -5,10 +5,12 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.deploy.StartGate;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -32,7 +34,9 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.volume.HostTasks.Subject;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -43,6 +47,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -51,13 +56,18 @@ import java.util.function.Predicate;
  * first, and must stay untouched until the running VMs are captured. Blocks. Internal: not part of the supported API.
  */
 public final class DeploymentSnapshotter {
-    /** An earlier snapshot keeps a volume busy while it is rebased. */
+    /** The wait for a VM that is starting, or for a volume that an earlier snapshot keeps busy while it is rebased. */
     private static final RetryPolicy BUSY = RetryPolicy.POLL.withinSeconds(60);
+
+    /** A job that starts or exits during a snapshot makes it fail. */
+    private static final int MAX_ATTEMPTS = 3;
+
+    private static final Duration SLEEP_TIMEOUT = Duration.ofMinutes(2);
 
     /**
      * A request for a snapshot.
      *
-     * @param id identifies the request, and its barrier
+     * @param id identifies the request
      * @param volumes further volumes to include, if they exist
      */
     public record Request(
@@ -118,7 +128,42 @@ public final class DeploymentSnapshotter {
 
     /** Returns the new snapshot's name. The caller must hold back garbage collection. */
     public String take() {
-        vms.forEach(vm -> views.put(vm, settledView(vm)));
+        for (int attempt = 1; ; attempt++) {
+            vms.forEach(vm -> views.put(vm, settledView(vm)));
+            try {
+                return save(request.id() + "-" + attempt);
+            } catch (ClusterException | CompletionException e) {
+                if (attempt == MAX_ATTEMPTS || vms.stream().noneMatch(this::hasStartedOrExitedAsJob)) {
+                    throw e;
+                }
+                saved.clear();
+                volumes.clear();
+            } finally {
+                sleepAgain();
+            }
+        }
+    }
+
+    private boolean hasStartedOrExitedAsJob(String vm) {
+        return asked.vms().get(vm).ruled().has(Startup.Role.JOB)
+                && view(vm).sinceMs() != views.get(vm).sinceMs();
+    }
+
+    /** A VM that is in use by now refuses, or wakes again. */
+    private void sleepAgain() {
+        vms.stream()
+                .filter(vm -> views.get(vm).in(VmState.SLEEPING))
+                .map(vm -> hosts.tell(
+                                asked.placed(vm).host(),
+                                vm,
+                                SLEEP_TIMEOUT,
+                                replyTo -> new HostActor.Act(vm, HostActor.Verb.SLEEP, replyTo))
+                        .toCompletableFuture())
+                .toList()
+                .forEach(CompletableFuture::join);
+    }
+
+    private String save(String barrier) {
         saveUnusedVolumes();
         collect(start(vm -> !isActive(vm), vm -> isDown(vm) ? Keeping.ownDisks() : new Keeping(false, true, 0)));
         vms.stream()
@@ -128,8 +173,8 @@ public final class DeploymentSnapshotter {
                 .forEach(CompletableFuture::join);
         Map<String, CompletableFuture<BaseSaver.Saved>> running = start(
                 this::isActive,
-                vm -> Keeping.behind(request.id(), savesMemory(vm) ? SnapshotAncestry.latestMemory(asked, vm) : null));
-        long barrierMs = new SnapshotCapture(asked, hosts, request.id(), running).run();
+                vm -> Keeping.behind(barrier, savesMemory(vm) ? SnapshotAncestry.latestMemory(asked, vm) : null));
+        long barrierMs = new SnapshotCapture(asked, hosts, barrier, running).run();
         vms.stream().filter(vm -> !isActive(vm)).forEach(this::requireUntouched);
         collect(running);
         long captureMs = saved.values().stream()
@@ -147,16 +192,21 @@ public final class DeploymentSnapshotter {
         return hosts.look(asked.placed(vm).host(), vm)
                 .toCompletableFuture()
                 .join()
-                .orElseThrow(() ->
-                        SnapshotCapture.failure(vm, "its host does not report it: see 'stardust explain " + vm + "'"));
+                .orElseThrow(() -> SnapshotCapture.failure(
+                        vm, "its host does not respond, or has not created it yet. See 'stardust explain " + vm + "'"));
     }
 
     private VmView settledView(String vm) {
-        VmView view = view(vm);
-        if (!StartGate.isDown(view) && !view.in(VmState.RUNNING, VmState.SLEEPING, VmState.PAUSED)) {
-            throw SnapshotCapture.failure(vm, "it is " + view.state() + ". Try again shortly");
+        Retry settling = BUSY.start();
+        while (true) {
+            VmView view = view(vm);
+            if (StartGate.isDown(view) || view.in(VmState.RUNNING, VmState.SLEEPING, VmState.PAUSED)) {
+                return view;
+            }
+            if (!settling.pause()) {
+                throw SnapshotCapture.failure(vm, "it is " + view.state() + ". Try again later");
+            }
         }
-        return view;
     }
 
     private void requireUntouched(String vm) {
@@ -318,15 +368,19 @@ public final class DeploymentSnapshotter {
         for (String vm : vms) {
             spec(vm).extras().folders().stream()
                     .findFirst()
-                    .ifPresent(mount -> notes.add(
-                            "the host directories of " + vm + ", such as " + mount.folder() + ", are not included"));
+                    .ifPresent(mount -> notes.add("the host directories of " + vm + ", such as " + mount.folder()
+                            + ", are not part of the snapshot"));
             if (request.memory() && !isDown(vm) && !savesMemory(vm)) {
                 notes.add("the memory of " + vm + " is not included, so it boots from its disks");
             }
         }
-        int others = asked.index().vmsOf(request.deployment()).size() - vms.size();
-        if (others > 0) {
-            notes.add("VMs that are no longer in the file are not included: " + others);
+        List<String> others = asked.index().vmsOf(request.deployment()).stream()
+                .filter(vm -> !vms.contains(vm))
+                .sorted()
+                .toList();
+        if (!others.isEmpty()) {
+            notes.add("VMs that are no longer in the file are not included: "
+                    + String.join(", ", others.subList(0, Math.min(others.size(), DeploymentSnapshot.MAX_VMS))));
         }
         return notes;
     }

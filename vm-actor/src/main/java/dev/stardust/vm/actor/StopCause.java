@@ -23,7 +23,7 @@ public record StopCause(Kind kind, String text) {
 
     /** Internal: not part of the supported API. */
     public static final StopCause DEPLOYMENT_RESTORE =
-            new StopCause(Kind.UNWANTED, "its deployment is being restored from a snapshot");
+            new StopCause(Kind.UNWANTED, "the restore of its deployment stopped it");
 
     /** Internal: not part of the supported API. */
     public static final StopCause AS_IN_SNAPSHOT =
@@ -31,6 +31,9 @@ public record StopCause(Kind kind, String text) {
 
     /** Internal: not part of the supported API. */
     public static final StopCause IDLE_CLONE = new StopCause(Kind.REQUEST, "its deployment is idle");
+
+    /** Internal: not part of the supported API. */
+    public static final StopCause JOB_OF_CLONE = new StopCause(Kind.UNWANTED, "scheduled jobs do not run in a clone");
 
     /** A stop because the host reboots or powers off. */
     public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");

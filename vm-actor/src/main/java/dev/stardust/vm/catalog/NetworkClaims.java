@@ -268,8 +268,7 @@ public final class NetworkClaims {
                 problem
                         + (vm.deployment().isEmpty()
                                 ? "Choose another port"
-                                : "Map it to another port with 'stardust deploy --port " + port.replace("/udp", "")
-                                        + "=PORT FILE'")
+                                : "Map it to another port with '--port " + port.replace("/udp", "") + "=PORT'")
                         + ", or remove that VM");
     }
 }

@@ -14,6 +14,7 @@ import dev.stardust.ops.cli.vm.PsCommand;
 import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.DeploymentSnapshots.Schedule;
 import dev.stardust.ops.resource.DeploymentSnapshots.Snapshot;
+import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Plan;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -36,16 +37,17 @@ final class DeploymentSnapshotCommands {
     /** @param number null if the text names a deployment */
     record Source(String deployment, Integer number) {
         static Source of(String text) {
+            return text.contains("@") ? ofSnapshot(text) : new Source(text, null);
+        }
+
+        static Source ofSnapshot(String text) {
             Matcher form = SNAPSHOT.matcher(text);
-            if (form.matches()) {
-                return new Source(form.group(1), Integer.valueOf(form.group(2)));
-            }
-            if (text.contains("@")) {
+            if (!form.matches()) {
                 throw new CliException(
                         CliException.USAGE,
                         "invalid snapshot '" + Printable.of(text) + "': expected DEPLOYMENT@NUMBER, like shop@1");
             }
-            return new Source(text, null);
+            return new Source(form.group(1), Integer.valueOf(form.group(2)));
         }
     }
 
@@ -100,9 +102,13 @@ final class DeploymentSnapshotCommands {
 
         @Override
         protected Snapshot[] fetch(ApiClient client) {
-            return Stream.of(supporting(client).ask(DeploymentSnapshots.LIST, null))
+            Snapshot[] found = Stream.of(supporting(client).ask(DeploymentSnapshots.LIST, null))
                     .filter(snapshot -> name == null || name.equals(snapshot.deployment()))
                     .toArray(Snapshot[]::new);
+            if (found.length == 0 && name != null) {
+                client.ask(Deployments.GET, null, name); // Fails for a misspelled name.
+            }
+            return found;
         }
 
         @Override
@@ -148,6 +154,10 @@ final class DeploymentSnapshotCommands {
         @Override
         protected Schedule fetch(ApiClient client) {
             int everyS = every.equals("never") ? 0 : Units.seconds("--every", every);
+            if (everyS == 0 && !every.equals("never")) {
+                throw new CliException(
+                        CliException.USAGE, "--every must not be zero: use 'never' to stop the schedule");
+            }
             return supporting(client).ask(DeploymentSnapshots.SCHEDULE, new Schedule(everyS, keep, !noMemory), name);
         }
 
@@ -178,7 +188,7 @@ final class DeploymentSnapshotCommands {
 
         @Override
         protected Plan fetch(ApiClient client) {
-            Source source = Source.of(snapshot.contains("@") ? snapshot : name + "@" + snapshot);
+            Source source = Source.ofSnapshot(snapshot.matches("[0-9]+") ? name + "@" + snapshot : snapshot);
             if (!source.deployment().equals(name)) {
                 throw new CliException(
                         CliException.USAGE,
