@@ -176,7 +176,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
 
     @Test
     void aJobThatStartsDuringASnapshotDoesNotFailIt() throws Exception {
-        deployWithData("- {name: job, " + VM + on("node-1") + ", schedule: '@monthly'}\n");
+        deployWithData("- {name: job, " + VM + on("node-1") + ", command: [sleep, '9999'], schedule: '@monthly'}\n");
         Future<String> snapshot;
         try (Breakpoint breakpoint = cluster.breakAt("node-3", BaseExport.AHEAD)) {
             snapshot = inBackground(() -> user.out("deployment snapshot shop"));
