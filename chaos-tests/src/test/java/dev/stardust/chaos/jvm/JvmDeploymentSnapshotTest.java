@@ -150,15 +150,15 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
 
     @Test
     void nothingUnsavedIsLost() throws Exception {
-        deployWithData("- {name: tool, " + VM + "}\n");
+        deployWithData("- {name: tool, " + VM + "volumes: [{name: scratch, path: /out, size: 16MiB}]}\n");
         user.out("deployment snapshot shop");
         user.with("deploy", shop("old", "")).ok();
-        shell("tool", "echo unsaved >/note; sync");
+        shell("tool", "echo unsaved >/out/note; sync");
         Matcher saved = Pattern.compile("VM tool is saved as (\\S+)")
                 .matcher(user.type("deployment restore shop shop@1").ok().err());
         assertTrue(saved.find());
         user.out("snapshot restore tool " + saved.group(1) + " --forget");
-        assertEquals("unsaved\n", shell("tool", "cat /note"));
+        assertEquals("unsaved\n", shell("tool", "cat /out/note"));
         user.out("deployment clone shop@1 pr");
         user.out("deployment rm --force shop");
         user.type("deployment restore shop shop@1").refused(6, "saved first: rows", "--forget");
@@ -172,6 +172,22 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.out("deployment clone shop pr");
         assertEquals("sleeping", user.of("db", "state"));
         assertEquals("cached\n", shell("pr-db", "cat /data/cache"));
+    }
+
+    /** The pause must arrive within the barrier's time limit, which a busy machine may exceed. */
+    @Tag("soak")
+    @Test
+    void aVmThatIsPausedDuringTheSnapshotDoesNotSleepAgain() throws Exception {
+        deployWithData("");
+        user.out("sleep db");
+        Future<String> snapshot;
+        try (Breakpoint breakpoint = cluster.breakAt("node-3", BaseExport.MOMENT)) {
+            snapshot = inBackground(() -> user.out("deployment snapshot shop"));
+            await("the web server is being captured", breakpoint::isReached);
+            user.out("pause db");
+        }
+        snapshot.get();
+        assertEquals("paused", user.of("db", "state"));
     }
 
     @Test

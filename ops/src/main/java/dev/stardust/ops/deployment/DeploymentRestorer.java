@@ -28,6 +28,7 @@ import dev.stardust.vm.spec.CloneSettings;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -38,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Restores a deployment from one of its snapshots, or starts a clone of one. The leader does the work. Internal: not part of the supported API. */
@@ -82,15 +84,24 @@ public record DeploymentRestorer(
             }
             return CompletableFuture.completedStage(null);
         }
+        List<String> others = outsideOfFile(picture, wanted);
+        // The snapshots of those VMs include the volumes that they write to.
+        Set<String> theirs = others.stream()
+                .flatMap(vm -> picture.vms().get(vm).spec().extras().volumes().stream())
+                .filter(mount -> !mount.readOnly())
+                .map(VolumeMount::name)
+                .collect(Collectors.toSet());
         CompletionStage<?> saved = snapshots
                 .take(
                         deployment,
                         true,
                         "before the restore of " + wanted.snapshot(),
                         DeploymentSnapshot.Origin.RESTORE,
-                        volumes)
+                        volumes.stream()
+                                .filter(volume -> !theirs.contains(volume))
+                                .toList())
                 .thenApply(whole -> report(deployment, news, "the current state is saved as " + whole.name(), job));
-        for (String vm : outsideOfFile(picture, wanted)) {
+        for (String vm : others) {
             var label = new SnapshotDesk.Label(
                     null, "before the restore of " + wanted.snapshot(), false, false, null, true);
             saved = saved.thenCompose(before -> snapshots.snapshots().get().create(vm, Keeping.WHOLE, label))

@@ -12,6 +12,8 @@ import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.ReasonCode;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.actor.VolumeOrder;
@@ -43,6 +45,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -84,6 +87,7 @@ public final class DeploymentSnapshotter {
     private final Picture asked;
     private final List<String> vms;
     private final Map<String, VmView> views = new TreeMap<>();
+    private final List<CompletableFuture<BaseSaver.Saved>> begun = new ArrayList<>();
     private final Map<String, BaseSaver.Saved> saved = new TreeMap<>();
     private final Map<String, VolumeSnapshot> volumes = new TreeMap<>();
 
@@ -128,19 +132,33 @@ public final class DeploymentSnapshotter {
 
     /** Returns the new snapshot's name. The caller must hold back garbage collection. */
     public String take() {
+        vms.forEach(vm -> views.put(vm, settledView(vm)));
+        // The host and the leader decide by themselves about VMs that sleep for another reason.
+        List<String> sleeping = vms.stream()
+                .filter(vm -> views.get(vm).in(VmState.SLEEPING))
+                .filter(vm ->
+                        Objects.requireNonNullElse(views.get(vm).reasonCode(), ReasonCode.OTHER) == ReasonCode.OTHER)
+                .toList();
+        try {
+            return saveBetweenJobs();
+        } finally {
+            sleepAgain(sleeping);
+        }
+    }
+
+    private String saveBetweenJobs() {
         for (int attempt = 1; ; attempt++) {
-            vms.forEach(vm -> views.put(vm, settledView(vm)));
             try {
                 return save(request.id() + "-" + attempt);
             } catch (ClusterException | CompletionException e) {
                 if (attempt == MAX_ATTEMPTS || vms.stream().noneMatch(this::hasStartedOrExitedAsJob)) {
                     throw e;
                 }
-                saved.clear();
-                volumes.clear();
-            } finally {
-                sleepAgain();
             }
+            begun.forEach(save -> save.exceptionally(abandoned -> null).join());
+            saved.clear();
+            volumes.clear();
+            vms.forEach(vm -> views.put(vm, settledView(vm)));
         }
     }
 
@@ -149,15 +167,15 @@ public final class DeploymentSnapshotter {
                 && view(vm).sinceMs() != views.get(vm).sinceMs();
     }
 
-    /** A VM that is in use by now refuses, or wakes again. */
-    private void sleepAgain() {
-        vms.stream()
-                .filter(vm -> views.get(vm).in(VmState.SLEEPING))
+    /** A VM that has open connections by now stays awake. */
+    private void sleepAgain(List<String> sleeping) {
+        sleeping.stream()
                 .map(vm -> hosts.tell(
                                 asked.placed(vm).host(),
                                 vm,
                                 SLEEP_TIMEOUT,
-                                replyTo -> new HostActor.Act(vm, HostActor.Verb.SLEEP, replyTo))
+                                replyTo -> new HostActor.Act(
+                                        vm, HostActor.Verb.SLEEP, null, StopCause.ASLEEP_BEFORE_SNAPSHOT, replyTo))
                         .toCompletableFuture())
                 .toList()
                 .forEach(CompletableFuture::join);
@@ -273,6 +291,7 @@ public final class DeploymentSnapshotter {
                         vm,
                         CompletableFuture.completedFuture(options.apply(vm))
                                 .thenCompose(how -> desk.keep(asked, vm, how))));
+        begun.addAll(saves.values());
         return saves;
     }
 

@@ -35,6 +35,10 @@ public record StopCause(Kind kind, String text) {
     /** Internal: not part of the supported API. */
     public static final StopCause JOB_OF_CLONE = new StopCause(Kind.UNWANTED, "scheduled jobs do not run in a clone");
 
+    /** A sleep that must not cut connections. Internal: not part of the supported API. */
+    public static final StopCause ASLEEP_BEFORE_SNAPSHOT =
+            new StopCause(Kind.REQUEST, "it slept before the snapshot of its deployment");
+
     /** A stop because the host reboots or powers off. */
     public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");
 

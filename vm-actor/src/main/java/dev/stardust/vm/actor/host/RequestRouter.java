@@ -28,6 +28,7 @@ import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.ResetVm;
 import dev.stardust.vm.actor.SerialLogs;
 import dev.stardust.vm.actor.SleepRequest;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmHost;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
@@ -307,7 +308,10 @@ final class RequestRouter {
                 submit(m.vm(), reply, vm -> new SleepOperations(vm).pause(SleepRequest.Reason.of(m.cause()), reply));
             case SLEEP ->
                 submit(m.vm(), reply, vm -> new SleepOperations(vm)
-                        .sleep(SleepRequest.Reason.of(m.cause()), true, reply));
+                        .sleep(
+                                SleepRequest.Reason.of(m.cause()),
+                                !StopCause.ASLEEP_BEFORE_SNAPSHOT.equals(m.cause()),
+                                reply));
             case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
             case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
         }
