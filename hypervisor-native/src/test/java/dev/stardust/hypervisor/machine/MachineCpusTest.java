@@ -39,21 +39,20 @@ class MachineCpusTest {
     void onlyAGuestWithTheCommonFeaturesResumesOnAnOlderHost() {
         CpuFeatureSet all = kvm.offeredFeatures();
         Map<String, Long> words = new HashMap<>(all.words());
-        words.put("1.0.ECX", words.get("1.0.ECX") & ~(1L << 23));
+        words.put("1.0.ECX", words.get("1.0.ECX") & ~(1L << 13));
         CpuFeatureSet common = new CpuFeatureSet(all.hypervisor(), all.vendor(), all.addressBits(), words);
         Cpuid newer = kvm.supportedCpuid();
         Cpuid older = newer.limitedTo(common);
 
         StateReader moved = stateOn(older, common, stateOn(newer, common, null));
         assertEquals(
-                "popcnt",
-                all.missingOn(MachineStates.cpuid(moved, 0).features()).summary());
+                "cx16", all.missingOn(MachineStates.cpuid(moved, 0).features()).summary());
 
         StateReader unlimited = stateOn(newer, all, null);
         MachineException refusal = assertThrows(MachineException.class, () -> stateOn(older, all, unlimited));
         assertTrue(
                 MachineException.isIncompatibleCpu(refusal)
-                        && refusal.getMessage().contains("(popcnt)"),
+                        && refusal.getMessage().contains("(cx16)"),
                 refusal::toString);
     }
 }
