@@ -49,6 +49,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
@@ -63,7 +64,7 @@ public final class DeploymentSnapshotter {
     private static final RetryPolicy BUSY = RetryPolicy.POLL.withinSeconds(60);
 
     /** A job that starts or exits during a snapshot makes it fail. */
-    private static final int MAX_ATTEMPTS = 3;
+    private static final RetryPolicy AFTER_JOB = RetryPolicy.IMMEDIATE.attempts(3);
 
     private static final Duration SLEEP_TIMEOUT = Duration.ofMinutes(2);
 
@@ -147,11 +148,12 @@ public final class DeploymentSnapshotter {
     }
 
     private String saveBetweenJobs() {
-        for (int attempt = 1; ; attempt++) {
+        Retry again = AFTER_JOB.start();
+        while (true) {
             try {
-                return save(request.id() + "-" + attempt);
+                return save(UUID.randomUUID().toString());
             } catch (ClusterException | CompletionException e) {
-                if (attempt == MAX_ATTEMPTS || vms.stream().noneMatch(this::hasStartedOrExitedAsJob)) {
+                if (!again.failed() || vms.stream().noneMatch(this::hasStartedOrExitedAsJob)) {
                     throw e;
                 }
             }
