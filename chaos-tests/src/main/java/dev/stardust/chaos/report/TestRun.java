@@ -215,6 +215,7 @@ public final class TestRun {
             out.println("stardust: all tests are listed in target/tests.txt");
         }
         out.println(run.passed + " passed, " + run.failed.size() + " failed"
+                + (run.skipped.isEmpty() ? "" : ", " + run.skipped.size() + " skipped, which fails the run")
                 + (run.notRunHere.isEmpty() ? "" : ", " + run.notRunHere.size() + " not run here"));
         return run.failed.isEmpty() && missing.isEmpty() && run.skipped.isEmpty() && !run.tests.isEmpty() ? 0 : 1;
     }

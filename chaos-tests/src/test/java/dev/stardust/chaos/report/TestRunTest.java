@@ -67,7 +67,7 @@ class TestRunTest {
                 "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><failure message=\"1&#10; is not 2\"/></testcase>");
         assertEquals(1, judge(false, "failed: a.GoodTest b: 1 is not 2", "2 passed, 1 failed"));
         report("TEST-bad.xml", "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><skipped/></testcase>");
-        assertEquals(1, judge(false, "skipped: a.GoodTest b", "2 passed, 0 failed"));
+        assertEquals(1, judge(false, "skipped: a.GoodTest b", "2 passed, 0 failed, 1 skipped, which fails the run"));
     }
 
     @Test

@@ -21,7 +21,7 @@ class TscRestoreTest {
 
     @Test
     void savedTscIsRestoredEvenIfItIsCloseToThatOfTheNewVcpu() {
-        assumeTrue(errorMs(HOUR_MS) > -HOUR_MS / 2, "this KVM ignores all writes to the TSC");
+        assumeTrue(errorMs(HOUR_MS) > -HOUR_MS / 2, "not run here: this KVM ignores all writes to the TSC");
         long errorMs = errorMs(900);
         assertTrue(errorMs >= 0 && errorMs < HOUR_MS, "the restored TSC is off by " + errorMs + " ms");
     }
