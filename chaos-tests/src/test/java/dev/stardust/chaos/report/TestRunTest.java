@@ -1,16 +1,21 @@
 package dev.stardust.chaos.report;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.Cli;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,6 +62,33 @@ class TestRunTest {
         assertEquals(
                 List.of("a.GoodTest eachWorks 1", "a.GoodTest works 1", "a.VmmTest boots 1"),
                 Files.readAllLines(project.resolve("target/tests.txt")));
+    }
+
+    /** A wrong reason would show only on a host where the assumption fails. */
+    @Test
+    void everyAssumptionInTheSourcesHasAnAcceptedReason() throws IOException {
+        Pattern assumption = Pattern.compile("\\bassume(True|False)\\([^;]*;");
+        List<String> found = new ArrayList<>();
+        try (Stream<Path> modules = Files.list(Cli.home())) {
+            for (Path tests : modules.map(module -> module.resolve("src/test/java"))
+                    .filter(Files::isDirectory)
+                    .toList()) {
+                try (Stream<Path> files = Files.walk(tests)) {
+                    for (Path file : files.filter(Files::isRegularFile).toList()) {
+                        assumption
+                                .matcher(Files.readString(file))
+                                .results()
+                                .forEach(call -> found.add(file.getFileName() + ": " + call.group()));
+                    }
+                }
+            }
+        }
+        assertFalse(found.isEmpty());
+        assertEquals(
+                List.of(),
+                found.stream()
+                        .filter(call -> !call.contains(TestRun.NOT_RUN_HERE))
+                        .toList());
     }
 
     @Test
