@@ -3,6 +3,7 @@ package dev.stardust.chaos.jvm;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
@@ -15,6 +16,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.worker.Breakpoint;
+import java.io.BufferedReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -127,6 +129,36 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         await("the clone has expired", () -> !state().all(Kind.CLONES).containsKey("brief"));
         assertEquals(Set.of("rows", "pr-rows"), state().volumes().keySet());
         assertEquals(Set.of("db", "web", "pr-db", "pr-web"), state().vms().keySet());
+    }
+
+    /** The clone boots without the unsynced file that its health check reads, so it cannot finish before the signal. */
+    @Test
+    void anInterruptedCloneSaysThatItContinues() throws Exception {
+        String file = shop("old", "")
+                .replace("dependsOn: [db]", "dependsOn: {db: healthy}")
+                .replace("volumes:", "health: {command: [cat, /ready], intervalS: 1, retries: 100}, volumes:");
+        user.with("deploy -d", file).ok();
+        user.await("/vms/db", "ready", "true");
+        shell("db", "echo yes >/ready");
+        await("web runs", () -> state().vms().containsKey("web"));
+        user.await("/vms/web", "ready", "true");
+        ProcessBuilder command =
+                new ProcessBuilder(Cli.command(List.of(), "deployment", "clone", "shop", "pr", "--no-memory"));
+        command.environment().putAll(Cli.of(cluster, user.at()).environment());
+        Process clone = command.start();
+        try {
+            BufferedReader messages = clone.errorReader();
+            assertNotNull(messages.readLine());
+            clone.toHandle().destroy();
+            List<String> rest = messages.lines().toList();
+            assertTrue(rest.toString().contains("cloning continues in the background"), rest::toString);
+        } finally {
+            clone.destroyForcibly();
+        }
+        await("the clone exists", () -> state().vms().containsKey("pr-db"));
+        user.await("/vms/pr-db", "ready", "true");
+        shell("pr-db", "echo yes >/ready");
+        user.await("/vms/pr-web", "ready", "true");
     }
 
     @Test

@@ -1,10 +1,12 @@
 package dev.stardust.ops.cli.deploy;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.run.ServiceRunCommand;
+import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -173,19 +175,26 @@ public final class DeploymentCommand {
         }
     }
 
+    /** Prints the messages of a job until it ends. If the user interrupts that, says that {@code work} continues. */
+    static Plan follow(ApiClient client, JsonNode job, String work, PrintWriter err) {
+        return ApiClient.read(
+                Interruption.noting(
+                        work + " continues in the background: check its progress with 'stardust deployment ls'",
+                        () -> Jobs.await(client, job, "", new JobMessagePrinter(err))),
+                Plan.class);
+    }
+
     /** Base class for commands that redeploy and follow the resulting job. */
     abstract static class Deploying extends SingleDeploymentCommand<Plan> {
         @Spec
         private CommandSpec command;
 
         <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body) {
-            return ApiClient.read(
-                    Jobs.await(
-                            client,
-                            client.tree(operation, body, "", name),
-                            "",
-                            new JobMessagePrinter(command.commandLine().getErr())),
-                    Plan.class);
+            return DeploymentCommand.follow(
+                    client,
+                    client.tree(operation, body, "", name),
+                    "the deployment",
+                    command.commandLine().getErr());
         }
 
         @Override

@@ -5,7 +5,7 @@ import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
-import dev.stardust.ops.cli.support.JobMessagePrinter;
+import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -57,7 +57,9 @@ final class DeploymentSnapshotCommands {
     }
 
     static Snapshot take(ApiClient client, String deployment, DeploymentSnapshots.Take request) {
-        Snapshot snapshot = Jobs.result(supporting(client), DeploymentSnapshots.TAKE, request, "", deployment);
+        Snapshot snapshot = Interruption.noting(
+                "the snapshot continues in the background: see 'stardust deployment snapshots'",
+                () -> Jobs.result(supporting(client), DeploymentSnapshots.TAKE, request, "", deployment));
         snapshot.notes().forEach(note -> CliContext.current().err().println(Printable.of(note)));
         return snapshot;
     }
@@ -260,14 +262,11 @@ final class DeploymentSnapshotCommands {
                     idle == null ? null : Units.seconds("--idle-timeout", idle),
                     egress,
                     ports);
-            return ApiClient.read(
-                    Jobs.await(
-                            client,
-                            supporting(client).tree(DeploymentSnapshots.CLONE, request, "", from.deployment()),
-                            "",
-                            new JobMessagePrinter(
-                                    new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8))),
-                    Plan.class);
+            return DeploymentCommand.follow(
+                    client,
+                    supporting(client).tree(DeploymentSnapshots.CLONE, request, "", from.deployment()),
+                    "cloning",
+                    new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8));
         }
 
         @Override
