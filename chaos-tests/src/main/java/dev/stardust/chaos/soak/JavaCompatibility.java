@@ -60,6 +60,8 @@ final class JavaCompatibility {
     private static final Pattern SUMMARY = Pattern.compile("E: There is at least one incompatibility: (\\S+)");
     private static final Pattern LOST_SUPERTYPE =
             Pattern.compile("([\\w.$]+)(:SUPERCLASS_REMOVED|\\[\\1]:INTERFACE_REMOVED)");
+    private static final Pattern NOW_ABSTRACT =
+            Pattern.compile("([\\w.$]+)(:CLASS_NOW_ABSTRACT|\\.\\w+\\([^)]*\\):METHOD_NOW_ABSTRACT)");
 
     private final Version current;
     private final Path folder;
@@ -87,7 +89,7 @@ final class JavaCompatibility {
             try {
                 External.run(LIMIT_S, japicmp(older, included, hiddenTypes(oldJars, loader)));
             } catch (ToolException e) {
-                if (!reportsOnlyHiddenSupertypes(e.getMessage(), loader)) {
+                if (!reportsOnlyHarmlessChanges(e.getMessage(), loader)) {
                     throw e;
                 }
             }
@@ -122,27 +124,43 @@ final class JavaCompatibility {
     }
 
     /**
-     * Returns whether japicmp has failed only because public types have lost supertypes that no program can name. It
-     * reports the members and public supertypes that were inherited through them separately.
+     * Returns whether japicmp has failed only because of changes that no program can notice.
      *
      * @param older loads the older version's classes
      */
-    static boolean reportsOnlyHiddenSupertypes(String report, ClassLoader older) throws ClassNotFoundException {
+    static boolean reportsOnlyHarmlessChanges(String report, ClassLoader older) throws ClassNotFoundException {
         Matcher summary = SUMMARY.matcher(report);
         if (!summary.find()) {
             return false;
         }
         for (String change : summary.group(1).split(",", -1)) {
-            Matcher lost = LOST_SUPERTYPE.matcher(change);
-            if (!lost.matches()) {
-                return false;
-            }
-            Class<?> named = Class.forName(lost.group(1), false, older);
-            if (isAccessible(change.endsWith("SUPERCLASS_REMOVED") ? named.getSuperclass() : named)) {
+            if (!isLossOfHiddenSupertype(change, older) && !isAbstractWithoutConstructor(change, older)) {
                 return false;
             }
         }
         return true;
+    }
+
+    /** japicmp reports the members and public supertypes that were inherited through the lost type separately. */
+    private static boolean isLossOfHiddenSupertype(String change, ClassLoader older) throws ClassNotFoundException {
+        Matcher lost = LOST_SUPERTYPE.matcher(change);
+        if (!lost.matches()) {
+            return false;
+        }
+        Class<?> named = Class.forName(lost.group(1), false, older);
+        return !isAccessible(change.endsWith("SUPERCLASS_REMOVED") ? named.getSuperclass() : named);
+    }
+
+    /** Becoming abstract breaks only programs that instantiate or extend a class, and both need a constructor. */
+    private static boolean isAbstractWithoutConstructor(String change, ClassLoader older)
+            throws ClassNotFoundException {
+        Matcher changed = NOW_ABSTRACT.matcher(change);
+        if (!changed.matches()) {
+            return false;
+        }
+        Class<?> type = Class.forName(changed.group(1), false, older);
+        return Modifier.isFinal(type.getModifiers())
+                && Stream.of(type.getDeclaredConstructors()).allMatch(each -> Modifier.isPrivate(each.getModifiers()));
     }
 
     /** Types that are public themselves but nested in a type that is not. No program can name them, yet japicmp would compare them. */

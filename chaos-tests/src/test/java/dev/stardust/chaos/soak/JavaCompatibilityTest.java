@@ -11,7 +11,7 @@ class JavaCompatibilityTest {
     private static final String HIDDEN_INTERFACE = "java.util.stream.Sink[java.util.stream.Sink]:INTERFACE_REMOVED";
 
     private static boolean harmless(String... changes) throws ClassNotFoundException {
-        return JavaCompatibility.reportsOnlyHiddenSupertypes(
+        return JavaCompatibility.reportsOnlyHarmlessChanges(
                 "report\nE: There is at least one incompatibility: " + String.join(",", changes) + "\nSee '--help'",
                 ClassLoader.getPlatformClassLoader());
     }
@@ -22,11 +22,19 @@ class JavaCompatibilityTest {
     }
 
     @Test
+    void onlyAClassThatNoProgramCanInstantiateMayBecomeAbstract() throws Exception {
+        assertTrue(harmless("java.util.Optional:CLASS_NOW_ABSTRACT", "java.util.Optional.get():METHOD_NOW_ABSTRACT"));
+        assertFalse(harmless("java.lang.String:CLASS_NOW_ABSTRACT"));
+        assertFalse(harmless("java.util.AbstractList.clear():METHOD_NOW_ABSTRACT"));
+        assertFalse(harmless("java.util.List.spliterator():METHOD_NOW_ABSTRACT"));
+    }
+
+    @Test
     void everyOtherFailureIsABreak() throws Exception {
         assertFalse(harmless(HIDDEN_INTERFACE, "java.util.ArrayList:SUPERCLASS_REMOVED"));
         assertFalse(harmless("java.util.List[java.util.List]:INTERFACE_REMOVED"));
         assertFalse(harmless(HIDDEN_SUPERCLASS, "java.util.List.add(int,java.lang.Object):METHOD_REMOVED"));
-        assertFalse(JavaCompatibility.reportsOnlyHiddenSupertypes(
+        assertFalse(JavaCompatibility.reportsOnlyHarmlessChanges(
                 "out of memory", getClass().getClassLoader()));
     }
 }
