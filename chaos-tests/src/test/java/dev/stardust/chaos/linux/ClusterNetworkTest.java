@@ -95,6 +95,8 @@ class ClusterNetworkTest {
             assertEquals(address, user.of("db", "address"));
             user.shell("db", "cat /data/rows").lines().forEach(lost::remove);
             assertEquals(Set.of(), lost);
+            String report = user.type("doctor --no-boot").out();
+            assertTrue(report.contains("the node is dead") && !report.contains("gets no reply"), report);
         }
     }
 

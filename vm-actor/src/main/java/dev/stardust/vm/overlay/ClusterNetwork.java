@@ -513,7 +513,7 @@ public final class ClusterNetwork implements AutoCloseable {
             if (!reconciler.firewallProblem.isEmpty()) {
                 problems.add(picture.hostName(host.id()) + ": " + reconciler.firewallProblem);
             }
-            problems.addAll(PathProbe.run(plan, reconciler.router().names.namespace(), picture::hostName));
+            problems.addAll(PathProbe.run(plan, reconciler.router().names.namespace(), picture));
         } else if (reconciler.problem == null) {
             problems.add("host " + picture.hostName(host.id()) + " has not set up its router yet. Try again shortly");
         }

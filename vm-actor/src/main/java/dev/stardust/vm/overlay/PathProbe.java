@@ -2,6 +2,7 @@ package dev.stardust.vm.overlay;
 
 import static dev.stardust.vm.network.Subnet.text;
 
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RouterEntry;
 import dev.stardust.vm.network.NetworkNamespace;
 import dev.stardust.vm.overlay.dns.NameServer;
@@ -15,7 +16,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.UnaryOperator;
+import java.util.TreeMap;
 
 /** Finds the largest packet that reaches each other host's router through the tunnel. */
 final class PathProbe {
@@ -42,13 +43,14 @@ final class PathProbe {
 
     private PathProbe() {}
 
-    /** Returns a problem for each host that does not get full-size packets. */
-    static List<String> run(RouterPlan plan, NetworkNamespace router, UnaryOperator<String> hostName)
-            throws IOException {
+    /** Returns a problem for each living host that does not get full-size packets. */
+    static List<String> run(RouterPlan plan, NetworkNamespace router, Picture picture) throws IOException {
         int overhead = Tunnel.overhead(plan.isEncrypted());
         int fullSize = plan.pathMtu() - overhead;
         Map<InetAddress, Search> searches = new HashMap<>();
-        for (RouterEntry peer : plan.peers().values()) {
+        Map<String, RouterEntry> peers = new TreeMap<>(plan.peers());
+        peers.keySet().retainAll(picture.living());
+        for (RouterEntry peer : peers.values()) {
             searches.put(address(plan, peer), new Search(fullSize));
         }
         try (DatagramSocket socket = router.open(DatagramSocket::new)) {
@@ -58,10 +60,10 @@ final class PathProbe {
             }
         }
         List<String> problems = new ArrayList<>();
-        for (Map.Entry<String, RouterEntry> host : plan.peers().entrySet()) {
+        for (Map.Entry<String, RouterEntry> host : peers.entrySet()) {
             RouterEntry peer = host.getValue();
             int largest = searches.get(address(plan, peer)).good;
-            String path = "from " + hostName.apply(plan.self()) + " to " + hostName.apply(host.getKey());
+            String path = "from " + picture.hostName(plan.self()) + " to " + picture.hostName(host.getKey());
             if (largest == 0) {
                 problems.add("the cluster network gets no reply " + path + ". Open UDP port " + peer.port() + " on "
                         + peer.address() + " and UDP port " + plan.own().port() + " on "
