@@ -8,6 +8,7 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.worker.Breakpoint;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -92,6 +93,17 @@ class JvmMoveTest extends OnThreeHosts {
         String back = user.out("migrate y --to node-3");
         assertTrue(back.contains("final round") && back.contains("y runs on node-3, together with x, z: "), back);
         assertEquals("node-3", user.of("z", "host"));
+    }
+
+    @Test
+    void rebalanceReportsAMoveInProgress() throws Exception {
+        try (Breakpoint target = cluster.breakAt("node-1", Breakpoint.CREATE)) {
+            post("/vms/x/migrate", Map.of("to", "node-1"));
+            await("the target creates the VM", target::isReached);
+            String plan = user.out("rebalance --dry-run");
+            assertTrue(plan.matches("(?s)[xyz] is already moving to node-1\n.*"), plan);
+        }
+        assertGroupArrives();
     }
 
     @Test

@@ -21,7 +21,9 @@ import dev.stardust.vm.catalog.Picture;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -90,11 +92,19 @@ public record Rebalancer(
                 .thenComposeAsync(
                         picture -> new Balance(hostDesk)
                                 .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MAX_MOVES)
-                                .thenApply(proposal -> new Plan(picture, proposal)),
+                                .thenApply(proposal -> Plan.of(picture, proposal)),
                         io);
     }
 
-    private record Plan(Picture picture, Balance.Proposal proposal) {
+    private record Plan(Picture picture, Balance.Proposal proposal, Map<String, String> moving) {
+        static Plan of(Picture picture, Balance.Proposal proposal) {
+            Map<String, String> moving = new TreeMap<>();
+            for (String vm : picture.vms().keySet()) {
+                picture.goingTo(vm).ifPresent(host -> moving.put(vm, picture.hostName(host)));
+            }
+            return new Plan(picture, proposal, moving);
+        }
+
         Shift shift(RebalancePlan.Step step, Throwable failure) {
             return new Shift(
                     step.vm(),
@@ -106,7 +116,8 @@ public record Rebalancer(
         }
 
         Upkeep.Balance view(List<Shift> moves) {
-            return new Upkeep.Balance(ClusterSetting.REBALANCE.isOn(picture), List.copyOf(moves), proposal.staying());
+            return new Upkeep.Balance(
+                    ClusterSetting.REBALANCE.isOn(picture), List.copyOf(moves), proposal.staying(), moving);
         }
     }
 }

@@ -130,8 +130,14 @@ public final class Upkeep {
      *
      * @param automatic whether automatic rebalancing is enabled
      * @param staying why other VMs are not moved despite their host's load or their placement rules
+     * @param moving the target host of each VM that was already moving; missing on nodes before 0.4
      */
-    public record Balance(boolean automatic, List<Shift> moves, Map<String, String> staying) {}
+    public record Balance(
+            boolean automatic, List<Shift> moves, Map<String, String> staying, Map<String, String> moving) {
+        public Balance(boolean automatic, List<Shift> moves, Map<String, String> staying) {
+            this(automatic, moves, staying, Map.of());
+        }
+    }
 
     /**
      * One migration of a rebalancing plan.

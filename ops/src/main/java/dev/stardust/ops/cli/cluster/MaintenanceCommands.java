@@ -97,11 +97,13 @@ public final class MaintenanceCommands {
             balance.moves()
                     .forEach(move ->
                             table.row(move.name(), move.from(), move.to(), Units.bytes(move.bytes()), move.why()));
-            if (balance.moves().isEmpty()) {
-                out.println(balance.staying().isEmpty() ? "the cluster is balanced" : "no VM can be moved");
-            } else {
+            Map<String, String> moving = Objects.requireNonNullElse(balance.moving(), Map.of());
+            if (!balance.moves().isEmpty()) {
                 table.print(out);
+            } else if (moving.isEmpty()) {
+                out.println(balance.staying().isEmpty() ? "the cluster is balanced" : "no VM can be moved");
             }
+            moving.forEach((vm, host) -> out.println(vm + " is already moving to " + host));
             balance.staying().forEach((vm, why) -> out.println(vm + " stays: " + why));
         }
     }
