@@ -148,8 +148,8 @@ final class RenamedDeployment {
     private ResolvedSpec.Nic copy(ResolvedSpec.Nic nic) {
         ClusterInterface cluster = nic.cluster();
         if (!nic.ports().isEmpty() || (cluster != null && !cluster.ports().isEmpty())) {
-            warnings.add(
-                    "the copy publishes no ports. To add them, deploy its file with --name " + name + " and --port");
+            warnings.add("the copy publishes no ports. To add them, deploy its file with --name " + name
+                    + " and --port. A deployment file needs 'prefix: true' for that");
         }
         return new ResolvedSpec.Nic(
                 nic.bridge(),

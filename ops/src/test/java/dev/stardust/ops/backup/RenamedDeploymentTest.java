@@ -42,7 +42,7 @@ class RenamedDeploymentTest {
                 List.of(new ResolvedSpec.Nic(null, null, 1370, 0, null, null, network)),
                 web.spec().networks());
         assertEquals("db", network.shortName("trial-db"));
-        assertTrue(copy.warnings().get(0).contains("publishes no ports"));
+        assertTrue(copy.warnings().get(0).matches("the copy publishes no ports.*'prefix: true'.*"));
     }
 
     @Test

@@ -79,6 +79,12 @@ final class VmSteps {
         }
         boolean ours =
                 options.back() || (!deployment.isEmpty() && before.deployment().equals(deployment));
+        if (!ours && !deployment.isEmpty() && !before.deployment().isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + name + " already exists in deployment " + before.deployment()
+                            + ": choose another name, or set 'prefix: true' in the file to run a copy beside it");
+        }
         if (!ours || place == null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,

@@ -275,6 +275,9 @@ final class DeploymentPlanTest {
         ClusterException e =
                 assertThrows(ClusterException.class, () -> plan(picture(state, "a"), "e", List.of(vm("x", 256))));
         assertEquals(ErrorCode.CONFLICT, e.code());
+        assertEquals(
+                "VM x already exists in deployment d: choose another name, or set 'prefix: true' in the file to run a copy beside it",
+                e.getMessage());
     }
 
     @Test
