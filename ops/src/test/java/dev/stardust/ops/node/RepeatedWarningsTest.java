@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.core.spi.FilterReply;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -26,7 +27,12 @@ final class RepeatedWarningsTest {
         assertTrue(passes(RepeatedWarnings.LOGGER, TIMED_OUT));
         nowNs.addAndGet(TimeUnit.SECONDS.toNanos(9));
         assertFalse(passes(RepeatedWarnings.LOGGER, TIMED_OUT));
-        assertTrue(passes(RepeatedWarnings.LOGGER, "{}: Failed appendEntries"));
+        for (String other : List.of("a->b: Failed appendEntries: UNAVAILABLE", "{}: Follower failed (request={})")) {
+            assertTrue(passes(RepeatedWarnings.LOGGER, other));
+            assertFalse(passes(RepeatedWarnings.LOGGER, other));
+        }
+        assertTrue(passes(RepeatedWarnings.LOGGER, "{}: Failed InstallSnapshot"));
+        assertTrue(passes(RepeatedWarnings.LOGGER, "{}: Failed InstallSnapshot"));
         assertTrue(passes(RepeatedWarnings.LOGGER, null));
         assertTrue(passes("dev.stardust.ops", TIMED_OUT));
         nowNs.addAndGet(TimeUnit.SECONDS.toNanos(1));
