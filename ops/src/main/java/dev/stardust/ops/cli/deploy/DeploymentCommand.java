@@ -179,7 +179,7 @@ public final class DeploymentCommand {
     static Plan follow(ApiClient client, JsonNode job, String work, PrintWriter err) {
         return ApiClient.read(
                 Interruption.noting(
-                        work + " continues in the background: check its progress with 'stardust deployment ls'",
+                        work + " continues in the background: check its progress with 'stardust ps'",
                         () -> Jobs.await(client, job, "", new JobMessagePrinter(err))),
                 Plan.class);
     }
@@ -190,10 +190,14 @@ public final class DeploymentCommand {
         private CommandSpec command;
 
         <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body) {
+            return follow(client, operation, body, "the deployment");
+        }
+
+        <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body, String work) {
             return DeploymentCommand.follow(
                     client,
                     client.tree(operation, body, "", name),
-                    "the deployment",
+                    work,
                     command.commandLine().getErr());
         }
 

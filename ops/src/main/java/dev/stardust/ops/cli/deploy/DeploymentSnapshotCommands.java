@@ -201,7 +201,8 @@ final class DeploymentSnapshotCommands {
             return follow(
                     supporting(client),
                     DeploymentSnapshots.RESTORE,
-                    new DeploymentSnapshots.Restore(source.number(), forget));
+                    new DeploymentSnapshots.Restore(source.number(), forget),
+                    "the restore");
         }
     }
 
