@@ -91,9 +91,13 @@ export function RebalanceView() {
       }
     >
       <Loaded data={plan}>
-        {({ moves = [], staying = {} }) => (
+        {({ moves = [], staying = {}, moving = {} }) => (
           <Preview
-            summary={moves.length === 0 ? "No move would improve the balance" : count(moves.length, "move")}
+            summary={
+              moves.length === 0
+                ? `No ${Object.keys(moving).length === 0 ? "" : "further "}move would improve the balance`
+                : count(moves.length, "move")
+            }
             steps={[
               ...moves.map(
                 (move): Step => ({
@@ -104,6 +108,9 @@ export function RebalanceView() {
                   where: `${move.from} → ${move.to}`,
                   detail: move.why ?? "",
                 }),
+              ),
+              ...Object.entries(moving).map(
+                ([vm, to]): Step => ({ vm, label: "already moving", tone: "busy", to, where: to, detail: "" }),
               ),
               ...Object.entries(staying).map(
                 ([vm, why]): Step => ({ vm, label: "stays", tone: "off", where: "", detail: why, unchanged: true }),

@@ -169,7 +169,7 @@ class CliTest {
         assertEquals("running", state("web-1"), "the restarted VM must not show the state of its predecessor");
         Path other = folder.resolve("other.yaml");
         Files.writeString(other, Files.readString(file).replace("name: two", "name: other"));
-        cli.run("deploy", other.toString()).refused(CONFLICT, "web-1", "in deployment two", "stardust rm");
+        cli.run("deploy", other.toString()).refused(CONFLICT, "web-1", "in deployment two", "prefix: true");
         assertEquals(2, cli.run("ps", "-o", "json").json().size());
     }
 

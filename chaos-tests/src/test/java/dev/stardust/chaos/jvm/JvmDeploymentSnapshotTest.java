@@ -158,7 +158,8 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         await("the clone exists", () -> state().vms().containsKey("pr-db"));
         user.await("/vms/pr-db", "ready", "true");
         shell("pr-db", "echo yes >/ready");
-        user.await("/vms/pr-web", "ready", "true");
+        await("the clone has finished", () -> state().all(Kind.RESTORES).isEmpty());
+        assertEquals("running", user.of("pr-web", "state"));
     }
 
     @Test

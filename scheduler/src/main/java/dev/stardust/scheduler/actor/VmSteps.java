@@ -83,7 +83,7 @@ final class VmSteps {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "VM " + name + " already exists in deployment " + before.deployment()
-                            + ": choose another name, or set 'prefix: true' in the file to run a copy beside it");
+                            + ": rename the VM, or set 'prefix: true' in the file to run a copy beside it");
         }
         if (!ours || place == null) {
             throw new ClusterException(

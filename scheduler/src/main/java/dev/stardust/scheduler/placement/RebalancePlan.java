@@ -147,7 +147,7 @@ public final class RebalancePlan {
         }
         return wanted.stream()
                 .min(BEST)
-                .map(offer -> why(offer) + ", but " + offer.to().name() + " "
+                .map(offer -> why(offer) + ". However, " + offer.to().name() + " "
                         + offer.to().obstacle(demand).orElseThrow());
     }
 

@@ -276,7 +276,7 @@ final class DeploymentPlanTest {
                 assertThrows(ClusterException.class, () -> plan(picture(state, "a"), "e", List.of(vm("x", 256))));
         assertEquals(ErrorCode.CONFLICT, e.code());
         assertEquals(
-                "VM x already exists in deployment d: choose another name, or set 'prefix: true' in the file to run a copy beside it",
+                "VM x already exists in deployment d: rename the VM, or set 'prefix: true' in the file to run a copy beside it",
                 e.getMessage());
     }
 

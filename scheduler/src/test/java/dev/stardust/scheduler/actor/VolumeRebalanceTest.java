@@ -114,7 +114,7 @@ class VolumeRebalanceTest {
         Balance.Proposal proposal = propose();
         assertEquals(List.of(), proposal.moves());
         assertEquals(
-                "b has labels that the VM prefers, but b still has the disks of an earlier VM named db",
+                "b has labels that the VM prefers. However, b still has the disks of an earlier VM named db",
                 proposal.staying().get("db"));
     }
 }

@@ -65,7 +65,7 @@ final class RebalancePlanTest {
     void aMoveThatTheRulesCallForIsExplainedIfNoHostCanTakeIt() {
         List<HostView> hosts = List.of(host("a", 4096, "east"), host("b", 150, "west"));
         Map<String, String> west = Map.of("zone", "west");
-        String full = ", but b has 50 MiB free of 150, but 100 MiB is needed including overhead";
+        String full = ". However, b has 50 MiB free of 150, but 100 MiB is needed including overhead";
         assertEquals(
                 Map.of("y", "b has labels that the VM prefers" + full),
                 blocked(hosts, vm("x", 100, "", Map.of(), west), vm("y", 100, "", Map.of(), west)));

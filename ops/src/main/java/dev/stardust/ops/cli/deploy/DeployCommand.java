@@ -109,7 +109,10 @@ public final class DeployCommand implements Callable<Integer> {
                 && Stream.of(client.ask(Deployments.LIST, null))
                         .anyMatch(one -> one.name().equals(deployment) && one.vms() > 0)) {
             String saved = DeploymentSnapshotCommands.take(
-                            client, deployment, new DeploymentSnapshots.Take(true, "before a deploy"))
+                            client,
+                            deployment,
+                            new DeploymentSnapshots.Take(true, "before a deploy"),
+                            "nothing was deployed, but ")
                     .name();
             err.println("to undo this deploy with its data, run 'stardust deployment restore " + deployment + " "
                     + saved + "'");

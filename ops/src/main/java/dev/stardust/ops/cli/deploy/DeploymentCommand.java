@@ -175,7 +175,7 @@ public final class DeploymentCommand {
         }
     }
 
-    /** Prints the messages of a job until it ends. If the user interrupts that, says that {@code work} continues. */
+    /** Prints a job's messages until the job finishes. On an interrupt, reports that {@code work} continues. */
     static Plan follow(ApiClient client, JsonNode job, String work, PrintWriter err) {
         return ApiClient.read(
                 Interruption.noting(
@@ -188,10 +188,6 @@ public final class DeploymentCommand {
     abstract static class Deploying extends SingleDeploymentCommand<Plan> {
         @Spec
         private CommandSpec command;
-
-        <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body) {
-            return follow(client, operation, body, "the deployment");
-        }
 
         <Q> Plan follow(ApiClient client, Operation<Q, Plan> operation, Q body, String work) {
             return DeploymentCommand.follow(
@@ -226,7 +222,7 @@ public final class DeploymentCommand {
 
         @Override
         protected Plan fetch(ApiClient client) {
-            return follow(client, Deployments.SCALE, new Deployments.Scale(counts));
+            return follow(client, Deployments.SCALE, new Deployments.Scale(counts), "scaling");
         }
     }
 
@@ -248,7 +244,7 @@ public final class DeploymentCommand {
 
         @Override
         protected Plan fetch(ApiClient client) {
-            return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision));
+            return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision), "the rollback");
         }
     }
 
@@ -260,7 +256,7 @@ public final class DeploymentCommand {
     static final class Promote extends Deploying {
         @Override
         protected Plan fetch(ApiClient client) {
-            return follow(client, Deployments.PROMOTE, null);
+            return follow(client, Deployments.PROMOTE, null, "the update");
         }
     }
 
@@ -275,7 +271,7 @@ public final class DeploymentCommand {
     static final class Stop extends Deploying {
         @Override
         protected Plan fetch(ApiClient client) {
-            return follow(client, Deployments.STOP, null);
+            return follow(client, Deployments.STOP, null, "stopping");
         }
     }
 
@@ -290,7 +286,7 @@ public final class DeploymentCommand {
     static final class Start extends Deploying {
         @Override
         protected Plan fetch(ApiClient client) {
-            return follow(client, Deployments.START, null);
+            return follow(client, Deployments.START, null, "starting");
         }
     }
 

@@ -56,9 +56,10 @@ final class DeploymentSnapshotCommands {
         return client;
     }
 
-    static Snapshot take(ApiClient client, String deployment, DeploymentSnapshots.Take request) {
+    /** @param skipped starts the message after an interrupt, with the work that the command then omits */
+    static Snapshot take(ApiClient client, String deployment, DeploymentSnapshots.Take request, String skipped) {
         Snapshot snapshot = Interruption.noting(
-                "the snapshot continues in the background: see 'stardust deployment snapshots'",
+                skipped + "the snapshot continues in the background: see 'stardust deployment snapshots'",
                 () -> Jobs.result(supporting(client), DeploymentSnapshots.TAKE, request, "", deployment));
         snapshot.notes().forEach(note -> CliContext.current().err().println(Printable.of(note)));
         return snapshot;
@@ -84,7 +85,7 @@ final class DeploymentSnapshotCommands {
 
         @Override
         protected Snapshot fetch(ApiClient client) {
-            return take(client, name, new DeploymentSnapshots.Take(!noMemory, message));
+            return take(client, name, new DeploymentSnapshots.Take(!noMemory, message), "");
         }
 
         @Override
