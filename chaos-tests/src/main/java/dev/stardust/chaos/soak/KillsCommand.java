@@ -101,9 +101,9 @@ final class KillsCommand implements Callable<Integer>, Need.Declared {
         }
         long used = seed != null ? seed : System.nanoTime() & 0xffff_ffffL;
         String machine = MachineDescription.text();
+        Path folder = Files.createTempDirectory("stardust-kills-");
+        System.out.println("The nodes' logs are in " + folder + ". They are deleted if the run succeeds.");
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-kills-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
             TestCluster cluster = teardown.add(TestCluster.start(folder, NODES, used));
             MigrationKill kills = new MigrationKill(cluster);
             long copyMs = kinds.contains(MoveKind.LIVE) ? kills.baselineCopyMs("calm") : 0;
@@ -124,7 +124,11 @@ final class KillsCommand implements Callable<Integer>, Need.Declared {
                 report(used, machine, copyMs, turn).write(Report.home());
             }
         }
-        return results().allMatch(r -> r.wrong().isEmpty()) ? 0 : ToolException.INTERNAL;
+        if (results().anyMatch(r -> !r.wrong().isEmpty())) {
+            return ToolException.INTERNAL;
+        }
+        LocalCluster.deleteTree(folder);
+        return 0;
     }
 
     private Stream<KillResult> results() {
