@@ -148,6 +148,20 @@ final class MoveOfflineTest {
     }
 
     @Test
+    void theRestartOfTheSourceReleasesALiveMigrationThatHasNotStarted() {
+        write(Kind.BOOKINGS.put(MoveEntry.nameOfVolume("data"), new MoveEntry("copied-1", "target", null)));
+        write(Kind.BOOKINGS.put("web", new MoveEntry("second", "target", null)));
+        write(Kind.MIGRATIONS.put("web", new MoveEntry("second", "target", "open")));
+        assertEquals(List.of(), OfflineMove.cancelAllOf(now(), "source").then());
+
+        write(Kind.MIGRATIONS.put("web", new MoveEntry("first", "target", "aborted")));
+        assertEquals(List.of(), OfflineMove.cancelAllOf(now(), "target").then());
+        assertEquals(Optional.of("target"), now().goingTo("web"));
+        apply(OfflineMove.cancelAllOf(now(), "source"));
+        assertEquals(Optional.empty(), now().goingTo("web"));
+    }
+
+    @Test
     void aVolumeThatAnotherVmHasTakenStays() {
         write(Kind.VMS.put("db", new VmEntry(SPEC.toBuilder().name("db").build(), "", "", null, null)));
         assertEquals(

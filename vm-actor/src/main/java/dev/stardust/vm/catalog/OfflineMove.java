@@ -252,12 +252,17 @@ public record OfflineMove(
     /**
      * Returns the transaction that cancels the offline moves from and to a host. A starting node commits it before it
      * decides which files to keep, because the other host could otherwise still commit a move.
+     *
+     * <p>It also releases the reservations for live migrations that this host has not started. The node has lost those
+     * requests, and their VMs could not migrate until the reservations expire.
      */
     public static Change<Void> cancelAllOf(Picture picture, String host) {
         List<String> here = MoveEntry.namesOn(picture, host);
         List<String> names = picture.all(Kind.BOOKINGS).entrySet().stream()
                 .filter(booking -> picture.isRelocating(booking.getKey())
-                        && (booking.getValue().target().equals(host) || here.contains(booking.getKey())))
+                        ? booking.getValue().target().equals(host) || here.contains(booking.getKey())
+                        : picture.isOn(booking.getKey(), host)
+                                && !hasStarted(picture, booking.getKey(), booking.getValue()))
                 .map(Map.Entry::getKey)
                 .toList();
         return new Change<>(
@@ -266,5 +271,11 @@ public record OfflineMove(
                         .toList(),
                 names.stream().map(Kind.BOOKINGS::delete).toList(),
                 null);
+    }
+
+    private static boolean hasStarted(Picture picture, String vm, MoveEntry reservation) {
+        return picture.find(Kind.MIGRATIONS, vm)
+                .filter(migration -> migration.attempt().equals(reservation.attempt()))
+                .isPresent();
     }
 }
