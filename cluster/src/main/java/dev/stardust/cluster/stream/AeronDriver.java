@@ -8,16 +8,16 @@ import io.aeron.driver.MediaDriver;
 import io.aeron.driver.StaticDelayGenerator;
 import io.aeron.driver.ThreadingMode;
 import io.aeron.driver.media.UdpChannel;
-import io.aeron.driver.reports.LossReportUtil;
 import io.aeron.exceptions.AeronEvent;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.StandardSocketOptions;
 import java.nio.channels.DatagramChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * <p>Its files are sparse ({@link StreamTransport#reserving}) and are in the node's data directory, because {@code
  * /dev/shm} is small in containers. The driver's directory is emptied at start and deleted on close; the caller holds
  * the data directory's lock, so old content is stale. Clients of an earlier driver notice within {@value #TIMEOUT_MS}
- * ms.
+ * ms. A driver that has crashed on a full disk restarts once there is free space.
  */
 public final class AeronDriver implements AutoCloseable {
     static final long TIMEOUT_MS = 10_000;
@@ -40,6 +40,9 @@ public final class AeronDriver implements AutoCloseable {
 
     /** With less free disk space, new streams get the default term buffers. */
     private static final long LARGE_BUFFERS_FREE_BYTES = 1L << 30;
+
+    /** A crashed driver restarts only with this much free disk space, because it would otherwise crash again. */
+    private static final long RESTART_FREE_BYTES = 32 << 20;
 
     private static final long SPACE_CHECK_MS = 5_000;
 
@@ -54,7 +57,7 @@ public final class AeronDriver implements AutoCloseable {
 
     static final int WANTED_SOCKET_BYTES = 2 << 20;
 
-    private final MediaDriver driver;
+    private final Function<IncomingFlows, MediaDriver.Context> settings;
     private final Path folder;
     private final DriverIdleStrategy idle;
 
@@ -63,8 +66,13 @@ public final class AeronDriver implements AutoCloseable {
     private final DriverClients clients;
     private final Lane clock = Background.shared().lane("stream-space");
 
+    // Guarded by this.
+    private RunningDriver driver;
+    private boolean closed;
+
     private AeronDriver(
-            MediaDriver driver,
+            Function<IncomingFlows, MediaDriver.Context> settings,
+            RunningDriver driver,
             Path folder,
             DriverIdleStrategy idle,
             SharedLimits limits,
@@ -74,10 +82,32 @@ public final class AeronDriver implements AutoCloseable {
         this.clients = clients;
         this.limits = limits;
         this.idle = idle;
+        this.settings = settings;
         this.driver = driver;
         this.folder = folder;
         checkSpace();
         clock.every(SPACE_CHECK_MS, "checking the free space for streams", this::checkSpace);
+        clock.every(SPACE_CHECK_MS, "restarting the media driver", this::restartIfCrashed);
+    }
+
+    /** Clients reconnect by themselves, and the host's limits stay in force. */
+    synchronized void restartIfCrashed() {
+        if (closed
+                || !driver.hasCrashed()
+                || folder.toAbsolutePath().getParent().toFile().getUsableSpace() < RESTART_FREE_BYTES) {
+            return;
+        }
+        try {
+            SharedLimits.moveOut(folder);
+            clients.watch(null);
+            driver.close();
+            driver = new RunningDriver(settings.apply(new IncomingFlows()));
+            clients.watch(driver.counters());
+            SharedLimits.moveBack(folder);
+            LOG.info("the media driver has restarted");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private void checkSpace() {
@@ -112,8 +142,8 @@ public final class AeronDriver implements AutoCloseable {
             DriverIdleStrategy idle = new DriverIdleStrategy(activity, clients::needPolling, helper::wake);
             // The launch empties the directory, so the file is created afterwards.
             AtomicReference<SharedLimits> limits = new AtomicReference<>();
-            IncomingFlows flows = new IncomingFlows();
-            MediaDriver driver = MediaDriver.launch(new MediaDriver.Context()
+            int sendBytes = sendBufferBytes();
+            Function<IncomingFlows, MediaDriver.Context> settings = flows -> new MediaDriver.Context()
                     .aeronDirectoryName(folder.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
                     .dirDeleteOnShutdown(true)
@@ -134,17 +164,17 @@ public final class AeronDriver implements AutoCloseable {
                             new OutgoingFlow(nearby -> recordNearby(limits.get(), channel, nearby)))
                     .unicastFeedbackDelayGenerator(new StaticDelayGenerator(0, NAK_CHECK_NS))
                     .socketRcvbufLength(receiveBytes)
-                    .socketSndbufLength(sendBufferBytes())
+                    .socketSndbufLength(sendBytes)
                     .initialWindowLength(Math.min(receiveBytes / 2, TERM_BYTES / 2))
                     .driverTimeoutMs(TIMEOUT_MS)
                     .clientLivenessTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS))
                     .publicationUnblockTimeoutNs(TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MS + 5_000))
-                    .errorHandler(AeronDriver::log));
+                    .errorHandler(AeronDriver::log);
+            RunningDriver driver = new RunningDriver(settings.apply(new IncomingFlows()));
             try {
-                fillLossReport(driver);
                 limits.set(SharedLimits.create(folder));
-                clients.watch(driver.context().countersManager());
-                return new AeronDriver(driver, folder, idle, limits.get(), activity, clients);
+                clients.watch(driver.counters());
+                return new AeronDriver(settings, driver, folder, idle, limits.get(), activity, clients);
             } catch (IOException e) {
                 driver.close();
                 throw e;
@@ -159,12 +189,6 @@ public final class AeronDriver implements AutoCloseable {
         if (limits != null && endpoint != null) {
             limits.setNearby(endpoint, nearby);
         }
-    }
-
-    /** Aeron creates this file sparse, and writing to it on a full disk would crash the driver. */
-    private static void fillLossReport(MediaDriver driver) throws IOException {
-        Path report = Path.of(driver.aeronDirectoryName(), LossReportUtil.LOSS_REPORT_FILE_NAME);
-        Files.write(report, new byte[driver.context().lossReportBufferLength()], StandardOpenOption.WRITE);
     }
 
     /** An AeronEvent is normal when streams and clients go away, and their owners report that. */
@@ -201,7 +225,8 @@ public final class AeronDriver implements AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
+        closed = true;
         clock.shutdownNow();
         driver.close();
     }

@@ -8,7 +8,7 @@ final class DriverClients {
     private volatile CountersReader counters;
     private volatile long wakingClientId = -1;
 
-    /** Sets the counters of the driver, once it runs. */
+    /** Sets the counters of the driver, once it runs; null before the driver is replaced. */
     void watch(CountersReader driverCounters) {
         counters = driverCounters;
     }

@@ -4,8 +4,10 @@ import dev.stardust.cluster.file.AtomicWrite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -33,6 +35,17 @@ final class SharedLimits {
         // A worker may reconnect at any time, and must not map a file that is still empty.
         AtomicWrite.to(folder.resolve(FILE)).viaSuffix(".new").write(new byte[BYTES]);
         return open(folder);
+    }
+
+    /** Saves the file while a restart empties the driver's directory, so that existing mappings stay shared. */
+    static void moveOut(Path folder) throws IOException {
+        if (Files.exists(folder.resolve(FILE))) {
+            Files.move(folder.resolve(FILE), folder.resolveSibling(FILE), StandardCopyOption.ATOMIC_MOVE);
+        }
+    }
+
+    static void moveBack(Path folder) throws IOException {
+        Files.move(folder.resolveSibling(FILE), folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE);
     }
 
     static SharedLimits open(Path folder) throws IOException {

@@ -22,6 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
@@ -508,6 +510,49 @@ class StreamTest {
                 }
                 assertTrue(Files.isDirectory(second.folder()));
             }
+        }
+    }
+
+    /** The driver reads the clock whenever it is idle, so the clock can throw what a write on a full disk does. */
+    @Test
+    void aCrashedDriverRestartsOnItsPortWithItsLimitsOnceTheDiskHasSpace() throws Exception {
+        assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
+        Path small = Files.createDirectory(folder.resolve("crash"));
+        AtomicBoolean faults = new AtomicBoolean();
+        CompletableFuture<Thread> crashed = new CompletableFuture<>();
+        StreamActivity activity = new StreamActivity(() -> {
+            if (faults.get()
+                    && Thread.currentThread().getName().contains("driver-conductor")
+                    && crashed.complete(Thread.currentThread())) {
+                throw new InternalError("a fault occurred in an unsafe memory access operation");
+            }
+            return System.nanoTime();
+        });
+        run("mount", "-t", "tmpfs", "-o", "size=80m", "tmpfs", small.toString());
+        try (AeronDriver driver = AeronDriver.start(
+                        small.resolve("aeron"), StreamTransport.DEFAULT_MTU_BYTES, SocketOptions.NONE, activity);
+                StreamTransport node = driver.connect(freeEndpoint())) {
+            StreamReceiver old = node.openReceiver();
+            assertThrows(IOException.class, () -> Files.write(small.resolve("ballast"), new byte[80 << 20]));
+            faults.set(true);
+            crashed.get(WAIT_MS, TimeUnit.MILLISECONDS).join();
+            driver.restartIfCrashed();
+            Files.delete(small.resolve("ballast"));
+            driver.restartIfCrashed();
+
+            assertThrows(StreamException.class, () -> pollToEnd(old, IGNORE));
+            try (StreamReceiver receiver = node.openReceiver();
+                    StreamSender sender = a.openSender(receiver.session())) {
+                sender.send(new UnsafeBuffer(new byte[4]), 0, 4, WAIT_MS);
+                StreamReceipt sent = sender.finish(WAIT_MS);
+                pollToEnd(receiver, IGNORE);
+                assertEquals(sent, receiver.receipt());
+            }
+            assertFalse(node.budget().isLimited());
+            driver.budget().limitTo(1 << 20);
+            assertTrue(node.budget().isLimited(), "the driver and its clients must still share one budget");
+        } finally {
+            run("umount", "-l", small.toString());
         }
     }
 
