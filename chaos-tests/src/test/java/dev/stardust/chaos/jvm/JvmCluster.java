@@ -204,6 +204,13 @@ public final class JvmCluster extends LocalCluster {
                 () -> commit(operator().at(), new Op.LeaseEnd(LeaseKeeper.leaseOf(id), "not renewed")));
     }
 
+    /** Crashes a node and its fake workers, and starts the node again within its lease. */
+    public void restartWithoutWorkers(String name) throws IOException {
+        crashNode(name);
+        workers(member(name)).killAll();
+        startNode(name);
+    }
+
     /** Delays a step of a host's fake workers. */
     public Breakpoint breakAt(String host, String step) {
         return workers(member(host)).breakAt(step);

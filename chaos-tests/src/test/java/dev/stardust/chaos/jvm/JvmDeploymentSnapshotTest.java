@@ -325,6 +325,22 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    void aRestoreIsRepeatedIfANodesRestartCostsAVmItsMemory() throws Exception {
+        deployWithData("");
+        user.out("deployment snapshot shop");
+        cluster.electLeader("node-1");
+        Future<Cli.Answer> restore;
+        try (Breakpoint web = cluster.breakAt("node-3", Breakpoint.CREATE)) {
+            restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
+            await("the web server is starting", web::isReached);
+            user.await("/vms/db", "state", "running");
+            cluster.restartWithoutWorkers("node-2");
+        }
+        restore.get().ok();
+        assertEquals("first\ncached\n", shell("db", "cat /data/row; cat /data/cache"));
+    }
+
+    @Test
     void theLossOfTheLeaderAtTheBarrierLeavesNothingPaused() throws Exception {
         aLostHostLeavesNothingPaused("node-2", BaseExport.HOLD);
     }

@@ -15,6 +15,7 @@ import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.actor.ResetVm;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.catalog.Catalog;
@@ -156,7 +157,8 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
 
     /**
      * Resumes the VMs that have memory at once, and boots the others in the order of their dependencies. Returns the failures, or
-     * empty if the restore must be repeated, because a host has died with a VM that cannot fail over yet.
+     * empty if the restore must be repeated, because a host has died with a VM that cannot fail over yet, or a node's restart has
+     * cost a VM its memory.
      */
     Optional<List<String>> startAll(RestoreEntry entry) {
         Picture picture = current.get();
@@ -190,7 +192,7 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
         }
         // A host may have died while later VMs started.
         Picture last = current.get();
-        return entry.started().stream().anyMatch(vm -> isLost(last, entry, vm))
+        return entry.started().stream().anyMatch(vm -> isLost(last, entry, vm) || hasLostMemory(last, vm))
                 ? Optional.empty()
                 : Optional.of(failures);
     }
@@ -201,6 +203,24 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 && isKilled(picture, entry, vm);
     }
 
+    /**
+     * Whether a VM failed to resume, because its node restarted meanwhile. It could only boot now, and would lose its connections.
+     * Each repetition rewrites the restore's entry, so a guest that keeps crashing causes no further one.
+     */
+    private boolean hasLostMemory(Picture picture, String vm) {
+        VmEntry entry = picture.vms().get(vm);
+        if (entry == null || StartSource.of(entry.spec()).isColdBoot()) {
+            return false;
+        }
+        String host = picture.placed(vm).host();
+        return picture.revisionOf(Kind.ALIVE, host) > picture.revisionOf(Kind.RESTORES, entry.deployment())
+                && hosts.look(host, vm)
+                        .toCompletableFuture()
+                        .join()
+                        .filter(view -> view.in(VmState.FAILED) || view.restarts() > 0)
+                        .isPresent();
+    }
+
     /** An earlier leader may have started the VM. One that has run since its reset boots, so memory is never resumed twice. */
     private CompletableFuture<VmReply> start(String vm) {
         Picture picture = current.get();
@@ -208,6 +228,9 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 .filter(place -> picture.living().contains(place.host()))
                 .isEmpty()) {
             return CompletableFuture.completedFuture(VmReply.failed(vm, ErrorCode.TIMEOUT, "its host is down"));
+        }
+        if (hasLostMemory(picture, vm)) {
+            return CompletableFuture.completedFuture(VmReply.failed(vm, ErrorCode.CONFLICT, "its node has restarted"));
         }
         return CompletableFuture.completedFuture(vm)
                 .thenCompose(name -> hosts.look(picture.placed(vm).host(), vm))
@@ -246,8 +269,8 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 }
             } else if (isTransient(reply) && again.failed()) {
                 reply = start(vm).join();
-            } else if (!failedBefore && reply.startWasTried()) {
-                // A node that is exiting fails its starts. The next request reaches its successor, or times out.
+            } else if (!failedBefore) {
+                // A node that is exiting fails its starts, and its successor may be restarting the VM by itself.
                 failedBefore = true;
                 LockSupport.parkNanos(NODE_EXIT_NS);
                 reply = start(vm).join();
