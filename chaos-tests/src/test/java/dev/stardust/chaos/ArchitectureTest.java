@@ -267,6 +267,7 @@ class ArchitectureTest {
             entry("cluster.protocol.Daemons", "a released class that older programs call"),
             entry("cluster.registry.LeaseKeeper", "renews the lease even when the process can start no more threads"),
             entry("cluster.registry.RaftRegistry", "sends the lease renewals, so it needs the same isolation"),
+            entry("cluster.stream.RunningDriver", "makes Aeron's thread, to notice when it crashes"),
             entry("scheduler.host.Fence", "arms and disarms the dead man's timers, so it needs the same isolation"),
             entry("vm.worker.Workers", "resets the dead man's timers, so it needs the same isolation"),
             entry("chunk.ring.ChunkInbox", "polls Aeron streams, and is woken through its thread"),

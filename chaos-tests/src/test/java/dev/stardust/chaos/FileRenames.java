@@ -21,6 +21,7 @@ final class FileRenames {
             entry("BackgroundNode", "rotates a log"),
             entry("ClusterSession", "sets the Raft directory of another cluster aside"),
             entry("KeyFile", "sets an unusable key aside"),
+            entry("SharedLimits", "sets a mapped file aside while its directory is emptied"),
             entry("Leftovers", "sets unused files aside"),
             entry("MemoryStart", "sets a save without a key aside"),
             entry("DirectorySwap", "moves the entries of a VM's directory"),

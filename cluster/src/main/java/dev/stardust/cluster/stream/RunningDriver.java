@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One launch of the media driver. It crashes if it writes to a sparse file on a full disk, which Java reports as an {@link
- * InternalError}. Aeron then ends its thread, but keeps its sockets open. Not thread-safe.
+ * InternalError}. Aeron then stops its thread, but keeps its sockets open. Not thread-safe.
  */
 final class RunningDriver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RunningDriver.class);
@@ -67,9 +67,9 @@ final class RunningDriver implements AutoCloseable {
             return;
         }
         closed = true;
+        driver.close(); // Stops the helper thread, which uses memory that the next step unmaps.
         if (hasCrashed()) {
             CloseHelper.close(e -> LOG.warn("cannot close the crashed media driver", e), crashed.get()::onClose);
         }
-        driver.close();
     }
 }

@@ -9,6 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.List;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -32,6 +33,7 @@ final class SharedLimits {
 
     /** Creates the file, for the driver. */
     static SharedLimits create(Path folder) throws IOException {
+        Files.deleteIfExists(folder.resolveSibling(FILE));
         // A worker may reconnect at any time, and must not map a file that is still empty.
         AtomicWrite.to(folder.resolve(FILE)).viaSuffix(".new").write(new byte[BYTES]);
         return open(folder);
@@ -48,13 +50,16 @@ final class SharedLimits {
         Files.move(folder.resolveSibling(FILE), folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE);
     }
 
+    /** A client can connect to a restarted driver before {@link #moveBack}. */
     static SharedLimits open(Path folder) throws IOException {
-        try (FileChannel file =
-                FileChannel.open(folder.resolve(FILE), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-            return new SharedLimits(new UnsafeBuffer(file.map(FileChannel.MapMode.READ_WRITE, 0, BYTES)));
-        } catch (NoSuchFileException e) {
-            return new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES)));
+        for (Path path : List.of(folder.resolveSibling(FILE), folder.resolve(FILE))) {
+            try (FileChannel file = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+                return new SharedLimits(new UnsafeBuffer(file.map(FileChannel.MapMode.READ_WRITE, 0, BYTES)));
+            } catch (NoSuchFileException e) {
+                continue;
+            }
         }
+        return new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES)));
     }
 
     BandwidthBudget budget() {

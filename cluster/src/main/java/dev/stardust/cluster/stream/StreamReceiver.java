@@ -8,6 +8,7 @@ import io.aeron.Subscription;
 import io.aeron.logbuffer.ControlledFragmentHandler.Action;
 import io.aeron.logbuffer.Header;
 import java.util.concurrent.atomic.AtomicLong;
+import org.agrona.CloseHelper;
 import org.agrona.DirectBuffer;
 
 /**
@@ -126,7 +127,8 @@ public final class StreamReceiver implements AutoCloseable {
     @Override
     public void close() {
         if (!subscription.isClosed() && end == null && subscription.imageCount() > 0) {
-            subscription.imageAtIndex(0).reject("receiver closed");
+            // Fails if the driver has crashed. The sender then times out.
+            CloseHelper.quietClose(() -> subscription.imageAtIndex(0).reject("receiver closed"));
         }
         subscription.close();
     }

@@ -14,6 +14,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.core.Terms;
+import dev.stardust.scheduler.TestCluster;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.GuardPlan;
 import dev.stardust.vm.actor.Inventory;
@@ -159,6 +160,13 @@ final class MoveOfflineTest {
         assertEquals(Optional.of("target"), now().goingTo("web"));
         apply(OfflineMove.cancelAllOf(now(), "source"));
         assertEquals(Optional.empty(), now().goingTo("web"));
+    }
+
+    @Test
+    void aReservationThatKeepsTheCopyOfAReadOnlyVolumeOutlastsARestart() {
+        write(Kind.VMS.put("web", TestCluster.mounting(TestCluster.entry("web", 64), "data", true)));
+        write(Kind.BOOKINGS.put("web", new MoveEntry("second", "target", null)));
+        assertEquals(List.of(), OfflineMove.cancelAllOf(now(), "source").then());
     }
 
     @Test

@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -262,6 +263,7 @@ public record OfflineMove(
                 .filter(booking -> picture.isRelocating(booking.getKey())
                         ? booking.getValue().target().equals(host) || here.contains(booking.getKey())
                         : picture.isOn(booking.getKey(), host)
+                                && !readsVolume(picture, booking.getKey())
                                 && !hasStarted(picture, booking.getKey(), booking.getValue()))
                 .map(Map.Entry::getKey)
                 .toList();
@@ -271,6 +273,13 @@ public record OfflineMove(
                         .toList(),
                 names.stream().map(Kind.BOOKINGS::delete).toList(),
                 null);
+    }
+
+    /** The request may still arrive, and then needs the target's copy of the volume, which the reservation keeps. */
+    private static boolean readsVolume(Picture picture, String vm) {
+        return picture.find(Kind.VMS, vm).stream()
+                .flatMap(entry -> entry.spec().extras().volumes().stream())
+                .anyMatch(VolumeMount::readOnly);
     }
 
     private static boolean hasStarted(Picture picture, String vm, MoveEntry reservation) {
