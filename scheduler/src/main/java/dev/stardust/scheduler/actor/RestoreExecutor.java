@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
@@ -115,11 +116,14 @@ final class RestoreExecutor {
                     report(entry, "giving the VMs of " + deployment + " the disks and volumes of " + entry.snapshot());
                     steps.resetAll(picture, deployment, entry);
                     enter(Phase.STARTING, picture);
+                    refusals = null;
                 }
             } catch (ClusterException | CompletionException e) {
                 current();
                 refusals = refusals == null ? REFUSALS.start() : refusals;
-                if (!refusals.failed()) {
+                if (Causes.of(e) instanceof HostWatch.HostGone) {
+                    refusals = null;
+                } else if (!refusals.failed()) {
                     return List.of(
                             "cannot restore " + deployment + " from " + entry.snapshot() + ": " + Causes.text(e)
                                     + "\nIts VMs may be only partly restored. Remove the cause, and restore it again with --forget, or remove it");

@@ -98,14 +98,14 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 .join();
     }
 
+    /** A node that is still starting counts as alive, but drops requests. A lost request would fail only after {@link #TIMEOUT}. */
     private CompletionStage<VmReply> ask(
             Picture picture, String vm, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placed(vm).host();
         return HostWatch.watching(
-                catalog,
-                picture,
-                host,
-                new LongRequests(hosts, picture, host, Subject.ofVm(vm)).ask(TIMEOUT, "restoring VM " + vm, message));
+                catalog, picture, host, hosts.requireResponse(host, vm).thenCompose(responds -> new LongRequests(
+                                hosts, picture, host, Subject.ofVm(vm))
+                        .ask(TIMEOUT, "restoring VM " + vm, message)));
     }
 
     /** A stop responds before a start in progress has ended, so the state is checked too. */

@@ -57,6 +57,11 @@ public final class HostDesk {
                 .exceptionally(failure -> Optional.empty());
     }
 
+    /** Fails within seconds unless a host responds about a VM. Internal: not part of the supported API. */
+    public CompletionStage<Void> requireResponse(String host, String vm) {
+        return describe(host, vm, "").thenAccept(report -> {});
+    }
+
     /** Returns a host's views of all its VMs, by name. Fails if the host does not respond. */
     public CompletionStage<Map<String, VmView>> look(String host) {
         return describeFrom(host, "", new TreeMap<>());
