@@ -9,7 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.util.List;
+import java.util.Optional;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -52,14 +52,17 @@ final class SharedLimits {
 
     /** A client can connect to a restarted driver before {@link #moveBack}. */
     static SharedLimits open(Path folder) throws IOException {
-        for (Path path : List.of(folder.resolveSibling(FILE), folder.resolve(FILE))) {
-            try (FileChannel file = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-                return new SharedLimits(new UnsafeBuffer(file.map(FileChannel.MapMode.READ_WRITE, 0, BYTES)));
-            } catch (NoSuchFileException e) {
-                continue;
-            }
+        Optional<SharedLimits> movedOut = map(folder.resolveSibling(FILE));
+        return (movedOut.isPresent() ? movedOut : map(folder.resolve(FILE)))
+                .orElseGet(() -> new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES))));
+    }
+
+    private static Optional<SharedLimits> map(Path path) throws IOException {
+        try (FileChannel file = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+            return Optional.of(new SharedLimits(new UnsafeBuffer(file.map(FileChannel.MapMode.READ_WRITE, 0, BYTES))));
+        } catch (NoSuchFileException e) {
+            return Optional.empty();
         }
-        return new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES)));
     }
 
     BandwidthBudget budget() {
