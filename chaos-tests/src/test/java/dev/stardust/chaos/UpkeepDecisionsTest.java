@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.jvm.JvmCluster;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
@@ -24,6 +25,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -376,6 +378,26 @@ class UpkeepDecisionsTest {
                 Operator.LIMIT_MS,
                 () -> kept - diskBytes() >= 1.9 * used.length);
         operator.out("cluster set collect-after 1200");
+    }
+
+    @Test
+    void prunesSucceedBesideEachOtherAndAutomaticCollections() throws Exception {
+        operator.out("cluster set collect-after 1");
+        try {
+            for (int round = 0; round < 3; round++) {
+                image("garbage", 10 + round);
+                operator.out("image rm garbage");
+                List<FutureTask<String>> prunes = Stream.of("node-1", "node-2", "node-3")
+                        .map(host -> new FutureTask<>(() -> operator.at(host).out("prune")))
+                        .toList();
+                prunes.forEach(prune -> Background.shared().run("test", prune));
+                for (FutureTask<String> prune : prunes) {
+                    assertTrue(prune.get().contains("FREED"), prune.get());
+                }
+            }
+        } finally {
+            operator.out("cluster set collect-after 1200");
+        }
     }
 
     /** Returns the SHA-256 that the guest has computed of its disk. */

@@ -118,11 +118,11 @@ public final class Collector implements AutoCloseable {
 
     private void collectIfDue() {
         if (local != null && local.isCollecting()) {
-            return; // A new collection would make a user's prune fail.
+            return;
         }
         if (encryptionWaits && System.nanoTime() - nextEncryptionNs >= 0) {
             try {
-                collect(0);
+                collect(Verb.BEGIN_AUTOMATIC, 0);
             } finally {
                 encryptionWaits = false; // A host that still finds plain objects asks again.
                 nextEncryptionNs = System.nanoTime()
@@ -139,7 +139,7 @@ public final class Collector implements AutoCloseable {
         }
         removed = false;
         try {
-            collect(afterMs);
+            collect(Verb.BEGIN_AUTOMATIC, afterMs);
         } catch (RuntimeException e) {
             removed = true;
             if (!lane.isShutdown()) {
@@ -152,16 +152,21 @@ public final class Collector implements AutoCloseable {
     }
 
     /**
-     * Frees all unreferenced chunks, and blocks until that is done.
+     * Frees all unreferenced chunks, and blocks until that is done. Waits for other requested collections, and replaces
+     * an automatic one.
      *
      * @param graceMs how long to wait first; chunks that are used during this time are kept
      * @return the freed bytes by host name or bucket
      */
     public Map<String, Long> collect(long graceMs) {
-        return Measurements.timeBlocking(Measurements.Timed.CHUNK_GC, () -> collectOnAllHosts(graceMs));
+        return collect(Verb.BEGIN, graceMs);
     }
 
-    private Map<String, Long> collectOnAllHosts(long graceMs) {
+    private Map<String, Long> collect(Verb begin, long graceMs) {
+        return Measurements.timeBlocking(Measurements.Timed.CHUNK_GC, () -> collectOnAllHosts(begin, graceMs));
+    }
+
+    private Map<String, Long> collectOnAllHosts(Verb begin, long graceMs) {
         Picture picture = catalog.current().toCompletableFuture().join();
         requireAll(picture);
         if (local != null) {
@@ -169,7 +174,7 @@ public final class Collector implements AutoCloseable {
         }
         Round round = new Round(UUID.randomUUID().toString(), picture);
         try {
-            Map<String, Long> freed = round.run(graceMs);
+            Map<String, Long> freed = round.run(begin, graceMs);
             long bytes = freed.values().stream().mapToLong(Long::longValue).sum();
             if (bytes > 0) {
                 events.add("cluster", "", "garbage collection freed " + (bytes >> 20) + " MiB");
@@ -212,9 +217,19 @@ public final class Collector implements AutoCloseable {
             this.picture = picture;
         }
 
-        Map<String, Long> run(long graceMs) {
-            Set<String> all = picture.hosts().keySet();
-            all.forEach(host -> step(host, Verb.BEGIN, 0, List.of()));
+        Map<String, Long> run(Verb begin, long graceMs) {
+            // All collections take the hosts in the same order, so that no two wait for each other.
+            Set<String> all = new TreeSet<>(picture.hosts().keySet());
+            while (!all.stream()
+                    .allMatch(host -> step(host, begin, 0, List.of()).done())) {
+                sleep(RetryPolicy.POLL.delayMs());
+            }
+            if (!all.containsAll(
+                    catalog.current().toCompletableFuture().join().hosts().keySet())) {
+                // Its VMs may already use chunks that only it knows about.
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "a host joined while garbage collection was starting: try again");
+            }
             // Only after BEGIN on all hosts: earlier work on one host may have found chunks on another host that did
             // not record the use.
             all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
@@ -230,7 +245,7 @@ public final class Collector implements AutoCloseable {
             try (BucketRound bucketRound = new BucketRound(id, buckets)) {
                 bucketRound.begin(() -> {
                     all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
-                    if (!settles(all, FENCED_SETTLING)) {
+                    if (!busyAfter(all, FENCED_SETTLING).isEmpty()) {
                         throw new BusyException();
                     }
                 });
@@ -251,26 +266,34 @@ public final class Collector implements AutoCloseable {
             }
         }
 
-        private boolean settles(Set<String> all, RetryPolicy policy) {
+        /**
+         * Returns the hosts that have not finished a step. Asks the others again too, because a host that hears nothing
+         * takes the collection for abandoned.
+         */
+        private List<String> unfinished(Set<String> all, Verb verb) {
+            return all.stream()
+                    .filter(host -> !step(host, verb, 0, List.of()).done())
+                    .toList();
+        }
+
+        /** Waits for the hosts' running work, and returns the hosts that are still busy at the policy's limit. */
+        private List<String> busyAfter(Set<String> all, RetryPolicy policy) {
             Retry retry = policy.start();
-            while (!all.stream()
-                    .allMatch(host -> step(host, Verb.SETTLE, 0, List.of()).done())) {
-                if (!retry.failed()) {
-                    return false;
-                }
+            List<String> busy = unfinished(all, Verb.SETTLE);
+            while (!busy.isEmpty() && retry.failed()) {
                 sleep(policy.delayMs());
+                busy = unfinished(all, Verb.SETTLE);
             }
-            return true;
+            return busy;
         }
 
         private void settle(Set<String> all) {
-            for (String host : all) {
-                if (!settles(Set.of(host), SETTLING)) {
-                    throw new ClusterException(
-                            ErrorCode.TIMEOUT,
-                            "host " + picture.hostName(host)
-                                    + " has been busy with an import or similar work for hours, which blocks garbage collection");
-                }
+            List<String> busy = busyAfter(all, SETTLING);
+            if (!busy.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.TIMEOUT,
+                        "host " + picture.hostName(busy.get(0))
+                                + " has been busy with an import or similar work for hours, which blocks garbage collection");
             }
         }
 
@@ -287,21 +310,18 @@ public final class Collector implements AutoCloseable {
                 step(host, Verb.MARK, 0, List.of());
             }
             // No host may free chunks while another host can still read manifests from it.
-            all.forEach(host -> awaited(host, Verb.MARK));
-            all.forEach(host -> step(host, Verb.FREE, 0, List.of()));
+            await(all, Verb.MARK);
+            await(all, Verb.FREE);
             Map<String, Long> freed = new TreeMap<>();
-            all.forEach(host ->
-                    freed.put(picture.hostName(host), awaited(host, Verb.FREE).freedBytes()));
+            all.forEach(host -> freed.put(
+                    picture.hostName(host), step(host, Verb.FREE, 0, List.of()).freedBytes()));
             return freed;
         }
 
-        private Answer awaited(String host, Verb verb) {
-            Answer answer = step(host, verb, 0, List.of());
-            while (!answer.done()) {
+        private void await(Set<String> all, Verb verb) {
+            while (!unfinished(all, verb).isEmpty()) {
                 sleep(RetryPolicy.POLL.delayMs());
-                answer = step(host, verb, 0, List.of());
             }
-            return answer;
         }
 
         private List<String> gatherRoots(Set<String> all) {

@@ -42,7 +42,10 @@ public final class HostCollection implements AutoCloseable {
 
     /** The steps of a collection, in order. */
     public enum Verb {
-        /** From now on, keep every chunk that is written, requested or referenced. */
+        /**
+         * From now on, keep every chunk that is written, requested or referenced. Replaces an automatic collection.
+         * Repeated while a requested collection is in progress, or while any collection frees chunks.
+         */
         BEGIN,
         /** Record the work that is running now, in order to wait for it. */
         HOLD,
@@ -57,7 +60,9 @@ public final class HostCollection implements AutoCloseable {
         /** Free the unmarked chunks. Repeated until the host reports that it is done. */
         FREE,
         /** Finish or cancel the collection. */
-        END
+        END,
+        /** Starts an automatic collection, in place of {@link #BEGIN}. Internal: not part of the supported API. */
+        BEGIN_AUTOMATIC
     }
 
     /**
@@ -91,8 +96,12 @@ public final class HostCollection implements AutoCloseable {
 
     private volatile long lastStepNs;
 
+    /** Freeing continues after its collection has ended, and the store starts no other collection meanwhile. */
+    private CompletableFuture<?> lastFreeing = CompletableFuture.completedFuture(null);
+
     private final class Run {
         private final String id;
+        private final boolean automatic;
         private final Marking marking = chunks.store().mark();
         private final Roots local = new Roots();
 
@@ -109,8 +118,9 @@ public final class HostCollection implements AutoCloseable {
         private CompletableFuture<SweepReport> freed;
         private long freedLayerBytes;
 
-        Run(String id) throws IOException {
+        Run(String id, boolean automatic) throws IOException {
             this.id = id;
+            this.automatic = automatic;
         }
 
         private synchronized void onEvent(WatchEvent event) {
@@ -201,8 +211,8 @@ public final class HostCollection implements AutoCloseable {
 
     private Answer answer(Step step) {
         try {
-            if (step.verb() != Verb.BEGIN && (run == null || !run.id.equals(step.id()))) {
-                throw new IOException("its node was restarted, or another garbage collection has started: try again");
+            if (run == null || !run.id.equals(step.id())) {
+                return Answer.of(begin(step));
             }
             lastStepNs = System.nanoTime();
             return execute(step);
@@ -211,14 +221,25 @@ public final class HostCollection implements AutoCloseable {
         }
     }
 
+    /** Returns false if the collection must wait for another one. */
+    private boolean begin(Step step) throws IOException {
+        if (step.verb() != Verb.BEGIN && step.verb() != Verb.BEGIN_AUTOMATIC) {
+            throw new IOException("its node was restarted, or another garbage collection has started: try again");
+        }
+        if (!lastFreeing.isDone() || (isCollecting() && !run.automatic)) {
+            return false;
+        }
+        end();
+        lastStepNs = System.nanoTime();
+        run = new Run(step.id(), step.verb() == Verb.BEGIN_AUTOMATIC);
+        run.read(run.all);
+        LocalRoots.addTo(run.local, data);
+        return true;
+    }
+
     private Answer execute(Step step) throws IOException {
         switch (step.verb()) {
-            case BEGIN -> {
-                end();
-                run = new Run(step.id());
-                run.read(run.all);
-                LocalRoots.addTo(run.local, data);
-            }
+            case BEGIN, BEGIN_AUTOMATIC -> {} // Repeated while the collection waits for another host.
             case HOLD -> run.marking.hold();
             case SETTLE -> {
                 return Answer.of(run.marking.isSettled());
@@ -239,6 +260,7 @@ public final class HostCollection implements AutoCloseable {
             case FREE -> {
                 Run now = run;
                 run.freed = run.freed == null ? run.marked.thenApplyAsync(marked -> now.free(), freeing) : run.freed;
+                lastFreeing = run.freed;
                 return run.freed.isDone()
                         ? new Answer(true, List.of(), run.freed.join().freedBytes() + run.freedLayerBytes, "")
                         : Answer.of(false);
