@@ -24,10 +24,13 @@ final class BucketRound implements AutoCloseable {
 
     private final String id;
     private final BucketTier buckets;
+    private final Runnable keepAlive;
     private final Lane renewals = Background.shared().lane("bucket-fence");
     private BucketCollection collection;
 
-    BucketRound(String id, BucketTier buckets) {
+    /** @param keepAlive tells the hosts that the collection is still running */
+    BucketRound(String id, BucketTier buckets, Runnable keepAlive) {
+        this.keepAlive = keepAlive;
         this.id = id;
         this.buckets = buckets;
     }
@@ -35,6 +38,7 @@ final class BucketRound implements AutoCloseable {
     /** See {@link BucketCollection#begin}. */
     void begin(Runnable awaitWriters) throws IOException {
         renewals.every(BucketState.FENCE_TTL_MS / RENEWALS_PER_TTL, "renewing the bucket fence", () -> {
+            keepAlive.run();
             try {
                 buckets.state().renew(id);
             } catch (IOException e) {

@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -118,11 +119,11 @@ public final class Collector implements AutoCloseable {
 
     private void collectIfDue() {
         if (local != null && local.isCollecting()) {
-            return;
+            return; // That collection does the work.
         }
         if (encryptionWaits && System.nanoTime() - nextEncryptionNs >= 0) {
             try {
-                collect(Verb.BEGIN_AUTOMATIC, 0);
+                collect(true, 0);
             } finally {
                 encryptionWaits = false; // A host that still finds plain objects asks again.
                 nextEncryptionNs = System.nanoTime()
@@ -139,7 +140,7 @@ public final class Collector implements AutoCloseable {
         }
         removed = false;
         try {
-            collect(Verb.BEGIN_AUTOMATIC, afterMs);
+            collect(true, afterMs);
         } catch (RuntimeException e) {
             removed = true;
             if (!lane.isShutdown()) {
@@ -159,14 +160,14 @@ public final class Collector implements AutoCloseable {
      * @return the freed bytes by host name or bucket
      */
     public Map<String, Long> collect(long graceMs) {
-        return collect(Verb.BEGIN, graceMs);
+        return collect(false, graceMs);
     }
 
-    private Map<String, Long> collect(Verb begin, long graceMs) {
-        return Measurements.timeBlocking(Measurements.Timed.CHUNK_GC, () -> collectOnAllHosts(begin, graceMs));
+    private Map<String, Long> collect(boolean automatic, long graceMs) {
+        return Measurements.timeBlocking(Measurements.Timed.CHUNK_GC, () -> collectOnAllHosts(automatic, graceMs));
     }
 
-    private Map<String, Long> collectOnAllHosts(Verb begin, long graceMs) {
+    private Map<String, Long> collectOnAllHosts(boolean automatic, long graceMs) {
         Picture picture = catalog.current().toCompletableFuture().join();
         requireAll(picture);
         if (local != null) {
@@ -174,7 +175,7 @@ public final class Collector implements AutoCloseable {
         }
         Round round = new Round(UUID.randomUUID().toString(), picture);
         try {
-            Map<String, Long> freed = round.run(begin, graceMs);
+            Map<String, Long> freed = round.run(automatic, graceMs);
             long bytes = freed.values().stream().mapToLong(Long::longValue).sum();
             if (bytes > 0) {
                 events.add("cluster", "", "garbage collection freed " + (bytes >> 20) + " MiB");
@@ -217,19 +218,9 @@ public final class Collector implements AutoCloseable {
             this.picture = picture;
         }
 
-        Map<String, Long> run(Verb begin, long graceMs) {
-            // All collections take the hosts in the same order, so that no two wait for each other.
-            Set<String> all = new TreeSet<>(picture.hosts().keySet());
-            while (!all.stream()
-                    .allMatch(host -> step(host, begin, 0, List.of()).done())) {
-                sleep(RetryPolicy.POLL.delayMs());
-            }
-            if (!all.containsAll(
-                    catalog.current().toCompletableFuture().join().hosts().keySet())) {
-                // Its VMs may already use chunks that only it knows about.
-                throw new ClusterException(
-                        ErrorCode.CONFLICT, "a host joined while garbage collection was starting: try again");
-            }
+        Map<String, Long> run(boolean automatic, long graceMs) {
+            SortedSet<String> all = new TreeSet<>(picture.hosts().keySet());
+            begin(all, automatic ? HostCollection.AUTOMATIC : 0);
             // Only after BEGIN on all hosts: earlier work on one host may have found chunks on another host that did
             // not record the use.
             all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
@@ -242,7 +233,8 @@ public final class Collector implements AutoCloseable {
             if (buckets == null || buckets.writable().isEmpty()) {
                 return markAndFree(all);
             }
-            try (BucketRound bucketRound = new BucketRound(id, buckets)) {
+            Runnable keepAlive = () -> all.forEach(host -> ask(host, Verb.SETTLE, 0, List.of()));
+            try (BucketRound bucketRound = new BucketRound(id, buckets, keepAlive)) {
                 bucketRound.begin(() -> {
                     all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
                     if (!busyAfter(all, FENCED_SETTLING).isEmpty()) {
@@ -263,6 +255,21 @@ public final class Collector implements AutoCloseable {
                         "garbage was collected on the hosts, but not in the buckets, because an import or similar work was running: try again");
             } catch (IOException e) {
                 throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
+            }
+        }
+
+        /** All collections take the hosts in the same order, so that no two wait for each other. */
+        private void begin(SortedSet<String> all, int kind) {
+            while (!all.stream()
+                    .allMatch(host -> step(host, Verb.BEGIN, kind, List.of()).done())) {
+                sleep(RetryPolicy.POLL.delayMs());
+            }
+            Picture afterWait = catalog.current().toCompletableFuture().join();
+            requireAll(afterWait);
+            if (!all.containsAll(afterWait.hosts().keySet())) {
+                // The new host's VMs may already use chunks that no other host knows about.
+                throw new ClusterException(
+                        ErrorCode.CONFLICT, "a host joined while garbage collection was starting: try again");
             }
         }
 

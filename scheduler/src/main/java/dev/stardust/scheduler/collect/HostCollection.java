@@ -38,13 +38,16 @@ public final class HostCollection implements AutoCloseable {
     /** The number of roots that fit in one message. */
     static final int PAGE = 2_000;
 
+    /** The {@link Step#from} of a {@link Verb#BEGIN} whose collection any other collection may replace. */
+    static final int AUTOMATIC = 1;
+
     private static final long ABANDONED_AFTER_NS = TimeUnit.MINUTES.toNanos(2);
 
     /** The steps of a collection, in order. */
     public enum Verb {
         /**
          * From now on, keep every chunk that is written, requested or referenced. Replaces an automatic collection.
-         * Repeated while a requested collection is in progress, or while any collection frees chunks.
+         * The host reports "not done" while another requested collection runs, or any collection frees chunks.
          */
         BEGIN,
         /** Record the work that is running now, in order to wait for it. */
@@ -60,16 +63,15 @@ public final class HostCollection implements AutoCloseable {
         /** Free the unmarked chunks. Repeated until the host reports that it is done. */
         FREE,
         /** Finish or cancel the collection. */
-        END,
-        /** Starts an automatic collection, in place of {@link #BEGIN}. Internal: not part of the supported API. */
-        BEGIN_AUTOMATIC
+        END
     }
 
     /**
      * A request to execute one step.
      *
      * @param id the id of the collection
-     * @param from the index of the first root to report
+     * @param from for {@link Verb#TELL}, the index of the first root to report; for {@link Verb#BEGIN}, 1 if the
+     *     collection is automatic
      */
     public record Step(String id, Verb verb, int from, List<String> roots, ActorRef<Answer> replyTo)
             implements ClusterMessage {}
@@ -96,7 +98,7 @@ public final class HostCollection implements AutoCloseable {
 
     private volatile long lastStepNs;
 
-    /** Freeing continues after its collection has ended, and the store starts no other collection meanwhile. */
+    /** The latest FREE step. It continues after its collection has ended, and the store starts no other meanwhile. */
     private CompletableFuture<?> lastFreeing = CompletableFuture.completedFuture(null);
 
     private final class Run {
@@ -223,7 +225,7 @@ public final class HostCollection implements AutoCloseable {
 
     /** Returns false if the collection must wait for another one. */
     private boolean begin(Step step) throws IOException {
-        if (step.verb() != Verb.BEGIN && step.verb() != Verb.BEGIN_AUTOMATIC) {
+        if (step.verb() != Verb.BEGIN) {
             throw new IOException("its node was restarted, or another garbage collection has started: try again");
         }
         if (!lastFreeing.isDone() || (isCollecting() && !run.automatic)) {
@@ -231,7 +233,7 @@ public final class HostCollection implements AutoCloseable {
         }
         end();
         lastStepNs = System.nanoTime();
-        run = new Run(step.id(), step.verb() == Verb.BEGIN_AUTOMATIC);
+        run = new Run(step.id(), step.from() == AUTOMATIC);
         run.read(run.all);
         LocalRoots.addTo(run.local, data);
         return true;
@@ -239,7 +241,7 @@ public final class HostCollection implements AutoCloseable {
 
     private Answer execute(Step step) throws IOException {
         switch (step.verb()) {
-            case BEGIN, BEGIN_AUTOMATIC -> {} // Repeated while the collection waits for another host.
+            case BEGIN -> {} // Repeated while the collection waits for another host.
             case HOLD -> run.marking.hold();
             case SETTLE -> {
                 return Answer.of(run.marking.isSettled());
