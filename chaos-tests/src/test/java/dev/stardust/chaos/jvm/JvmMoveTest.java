@@ -4,15 +4,19 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.worker.Breakpoint;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
@@ -93,6 +97,27 @@ class JvmMoveTest extends OnThreeHosts {
         String back = user.out("migrate y --to node-3");
         assertTrue(back.contains("final round") && back.contains("y runs on node-3, together with x, z: "), back);
         assertEquals("node-3", user.of("z", "host"));
+    }
+
+    @Test
+    void aLeaderThatDiesBeforeItStartsAMigrationLeavesNoReservation() throws Exception {
+        // The leader reserves the target, and then waits for a garbage collection in a guest that is still booting.
+        String solo = "name: solo, cmdline: boot_ms=300000, gc: {before: [migration]}, " + PREFERS_HOME;
+        user.with("deploy --detach", "name: solo\nvms: [{" + VM + solo + "}]").ok();
+        await("solo is placed", () -> picture().placements().containsKey("solo"));
+        user.await("/vms/solo", "state", "running");
+        Future<Cli.Answer> migration = inBackground(() -> user.type("migrate solo --to node-1"));
+        await("the target is reserved", () -> picture().goingTo("solo").isPresent());
+
+        cluster.loseHost("node-2");
+
+        migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "solo was not moved, because the leader went down");
+        assertEquals(Optional.empty(), picture().goingTo("solo"));
+        assertEquals("node-3", user.of("solo", "host"));
+    }
+
+    private Picture picture() {
+        return Picture.of(cluster.registry("node-1").now());
     }
 
     @Test

@@ -476,7 +476,8 @@ public final class Member implements AutoCloseable {
 
     /** Returns the client of the scheduler on the leader. */
     public Leader leader() {
-        return new Leader(() -> catalog.isLeaderOlder() ? Optional.of(identity.hostId()) : registry.leader(), hosts);
+        return new Leader(
+                () -> catalog.isLeaderOlder() ? Optional.of(identity.hostId()) : registry.leader(), hosts, catalog);
     }
 
     /** Sends a request to the host of a VM. Fails if the VM does not exist or its host is unreachable. */

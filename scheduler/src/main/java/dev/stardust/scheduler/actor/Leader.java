@@ -1,13 +1,17 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.actor.Scheduler.Decided;
 import dev.stardust.scheduler.actor.Scheduler.Progress;
+import dev.stardust.scheduler.host.HostWatch;
+import dev.stardust.scheduler.host.HostWatch.HostGone;
 import dev.stardust.scheduler.move.MoveStep;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
@@ -39,12 +43,21 @@ public final class Leader {
     private final Supplier<Optional<String>> leader;
     private final Hosts hosts;
 
+    /** Null if the client does not notice a leader that goes down. */
+    private final Catalog catalog;
+
     /**
      * Creates a client that looks up the leader for each request.
      *
      * @param leader returns the leader's host id, as far as this node knows it
      */
     public Leader(Supplier<Optional<String>> leader, Hosts hosts) {
+        this(leader, hosts, null);
+    }
+
+    /** Creates a client whose requests fail as soon as the leader goes down. Internal: not part of the supported API. */
+    public Leader(Supplier<Optional<String>> leader, Hosts hosts, Catalog catalog) {
+        this.catalog = catalog;
         this.leader = leader;
         this.hosts = hosts;
     }
@@ -110,8 +123,25 @@ public final class Leader {
             String host, String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
         return host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
-                : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request)
+                : watching(host, what, hosts.ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request))
                         .thenApply(decided -> decided.elsewhere() ? null : new Decision(host, decided.unpacked()));
+    }
+
+    /** The request is not repeated, because the leader may have acted on it. The failure's cause is a {@link HostGone}. */
+    private CompletionStage<Decided> watching(String host, String what, CompletionStage<Decided> response) {
+        if (catalog == null) {
+            return response;
+        }
+        Picture asked = catalog.now();
+        return HostWatch.watching(catalog, asked, host, response)
+                .exceptionallyCompose(failure -> CompletableFuture.failedStage(
+                        Causes.of(failure) instanceof HostGone gone
+                                ? new ClusterException(
+                                        ErrorCode.TIMEOUT,
+                                        "the leader " + asked.hostName(host) + " went down or restarted while " + what
+                                                + ": check with 'stardust ps' whether that took effect, then try again",
+                                        gone)
+                                : failure));
     }
 
     /** Polls the host that accepted a request until the work has finished. Fails with the reason if the work failed. */

@@ -8,6 +8,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
@@ -110,7 +111,13 @@ public final class MoveExecutor {
             String source = snapshot.attempt().source();
             return shutDown(source, step.name(), StopCause.leaving(catalog.now().hostName(source)));
         }
-        return scheduler.apply(step);
+        return scheduler
+                .apply(step)
+                .<Void>thenApply(started -> null)
+                .exceptionallyCompose(failure -> step instanceof MoveStep.Transfer transfer
+                                && Causes.of(failure).getCause() instanceof HostWatch.HostGone
+                        ? InterruptedStart.resolve(catalog, hosts, transfer)
+                        : CompletableFuture.failedStage(failure));
     }
 
     CompletionStage<?> shutDown(String source, String vm, StopCause cause) {
