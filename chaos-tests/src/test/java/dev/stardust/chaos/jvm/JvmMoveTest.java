@@ -111,7 +111,7 @@ class JvmMoveTest extends OnThreeHosts {
 
         cluster.loseHost("node-2");
 
-        migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "solo was not moved, because the leader went down");
+        migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "the leader node-2 went down or restarted");
         assertEquals(Optional.empty(), picture().goingTo("solo"));
         assertEquals("node-3", user.of("solo", "host"));
     }

@@ -129,17 +129,17 @@ public final class Leader {
 
     /** The request is not repeated, because the leader may have acted on it. The failure's cause is a {@link HostGone}. */
     private CompletionStage<Decided> watching(String host, String what, CompletionStage<Decided> response) {
-        if (catalog == null) {
+        Picture asked = catalog == null ? null : catalog.now();
+        if (asked == null || !asked.living().contains(host)) { // Regaining its lease would count as a restart.
             return response;
         }
-        Picture asked = catalog.now();
         return HostWatch.watching(catalog, asked, host, response)
                 .exceptionallyCompose(failure -> CompletableFuture.failedStage(
                         Causes.of(failure) instanceof HostGone gone
                                 ? new ClusterException(
                                         ErrorCode.TIMEOUT,
                                         "the leader " + asked.hostName(host) + " went down or restarted while " + what
-                                                + ": check with 'stardust ps' whether that took effect, then try again",
+                                                + ": the request may have taken effect. Check the state, then try again",
                                         gone)
                                 : failure));
     }

@@ -111,13 +111,13 @@ public final class MoveExecutor {
             String source = snapshot.attempt().source();
             return shutDown(source, step.name(), StopCause.leaving(catalog.now().hostName(source)));
         }
-        return scheduler
-                .apply(step)
-                .<Void>thenApply(started -> null)
-                .exceptionallyCompose(failure -> step instanceof MoveStep.Transfer transfer
-                                && Causes.of(failure).getCause() instanceof HostWatch.HostGone
-                        ? InterruptedStart.resolve(catalog, hosts, transfer)
-                        : CompletableFuture.failedStage(failure));
+        return scheduler.apply(step).<Void>thenApply(started -> null).exceptionallyCompose(failure -> {
+            CompletionStage<Void> failed = CompletableFuture.failedStage(failure);
+            boolean leaderWentDown = Causes.of(failure).getCause() instanceof HostWatch.HostGone;
+            return leaderWentDown && step instanceof MoveStep.Transfer transfer
+                    ? InterruptedStart.release(catalog, hosts, transfer).thenCompose(released -> failed)
+                    : failed;
+        });
     }
 
     CompletionStage<?> shutDown(String source, String vm, StopCause cause) {

@@ -263,8 +263,7 @@ public record OfflineMove(
                 .filter(booking -> picture.isRelocating(booking.getKey())
                         ? booking.getValue().target().equals(host) || here.contains(booking.getKey())
                         : picture.isOn(booking.getKey(), host)
-                                && !readsVolume(picture, booking.getKey())
-                                && !hasStarted(picture, booking.getKey(), booking.getValue()))
+                                && mayRelease(picture, booking.getKey(), booking.getValue()))
                 .map(Map.Entry::getKey)
                 .toList();
         return new Change<>(
@@ -273,6 +272,11 @@ public record OfflineMove(
                         .toList(),
                 names.stream().map(Kind.BOOKINGS::delete).toList(),
                 null);
+    }
+
+    /** Whether the reservation of a live migration may be deleted, if its request to the source seems lost. */
+    public static boolean mayRelease(Picture picture, String vm, MoveEntry reservation) {
+        return !readsVolume(picture, vm) && !hasStarted(picture, vm, reservation);
     }
 
     /** The request may still arrive, and then needs the target's copy of the volume, which the reservation keeps. */
