@@ -54,6 +54,9 @@ public final class DrainController {
     /** The attempts to move each VM or volume during the current drain. */
     private final Map<Item, Tries> migrations = new ConcurrentHashMap<>();
 
+    /** When the last request to move each VM or volume was answered. A survey that began earlier may not show the move. */
+    private final Map<Item, CompletableFuture<Long>> answeredNs = new HashMap<>();
+
     private long restartsBegun;
     private CompletableFuture<?> lastRestart = CompletableFuture.completedFuture(null);
 
@@ -101,11 +104,12 @@ public final class DrainController {
 
     private void survey(String host) {
         long seen = restartsSeen();
+        long surveyNs = System.nanoTime();
         CompletionStage<Map<String, VmView>> status = hosts.look(host);
         status.thenCompose(views -> catalog.current()).thenAccept(picture -> {
             if (picture.find(Kind.DRAINS, host).isPresent()) {
                 DrainPlanner.current(picture, hosts, host, status)
-                        .thenAcceptBoth(status, (plan, views) -> choose(picture, host, plan, views, seen));
+                        .thenAcceptBoth(status, (plan, views) -> choose(picture, host, plan, views, seen, surveyNs));
             }
         });
     }
@@ -117,9 +121,10 @@ public final class DrainController {
 
     /** @param seen the result of {@link #restartsSeen} before the hosts were asked */
     private synchronized void choose(
-            Picture picture, String host, DrainPlan plan, Map<String, VmView> views, long seen) {
+            Picture picture, String host, DrainPlan plan, Map<String, VmView> views, long seen, long surveyNs) {
         long nowMs = System.currentTimeMillis();
         triedMs.keySet().removeIf(item -> !item.isThere(picture));
+        answeredNs.keySet().retainAll(triedMs.keySet());
         boolean limited = !Disruptions.hostsToAsk(picture, host).isEmpty();
         StopCause cause = StopCause.drainOf(picture.hostName(host));
         plan.vms().stream()
@@ -129,8 +134,8 @@ public final class DrainController {
         plan.vms().forEach(step -> steps.put(Item.vm(picture, step.vm()), step));
         plan.volumes().forEach(step -> steps.put(Item.volume(step.vm(), host), step));
         long free = MAX_CONCURRENT_MOVES
-                - steps.values().stream()
-                        .filter(step -> step.fate() == Fate.MOVING)
+                - steps.keySet().stream()
+                        .filter(item -> steps.get(item).fate() == Fate.MOVING || mayHaveStartedSince(item, surveyNs))
                         .count()
                 - views.values().stream()
                         .filter(view -> isStoppingToMove(picture, view))
@@ -159,6 +164,11 @@ public final class DrainController {
                 free--;
             }
         }
+    }
+
+    private boolean mayHaveStartedSince(Item item, long surveyNs) {
+        CompletableFuture<Long> answered = answeredNs.get(item);
+        return answered != null && (!answered.isDone() || answered.join() - surveyNs >= 0);
     }
 
     /** Returns false if the item must still wait. */
@@ -210,6 +220,8 @@ public final class DrainController {
                 migrations.computeIfPresent(item, (same, tries) -> new Tries(tries.count(), refusal.getMessage()));
             }
         });
+        answeredNs.put(
+                item, response.handle((started, failure) -> System.nanoTime()).toCompletableFuture());
         if (step instanceof MoveStep.Offline offline && !offline.restarts().isEmpty()) {
             restartsBegun++;
             lastRestart = response.toCompletableFuture();
