@@ -65,6 +65,7 @@ final class ChurnCommand implements Callable<Integer>, Need.Declared {
     }
 
     private ResourceHistory churn(DatabaseCluster cluster, ChurnRounds rounds) throws IOException {
+        rounds.fillHistories();
         long endNs = System.nanoTime() + TimeUnit.MINUTES.toNanos(minutes);
         rounds.run(WARM_UP_ROUNDS);
         rounds.removeAll();

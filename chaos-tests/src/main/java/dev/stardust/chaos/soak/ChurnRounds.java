@@ -4,6 +4,10 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.disks.DatabaseCluster;
 import dev.stardust.chaos.bench.disks.DatabaseImage;
 import dev.stardust.chaos.s3.S3Server;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,6 +15,8 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 
 /** The load of {@code soak churn}. Each round uses new names, so that anything that is kept for a name adds up. */
 final class ChurnRounds {
@@ -45,6 +51,28 @@ final class ChurnRounds {
         }
         for (String setting : List.of("collect-after 10", "dedup-after 5", "scrub-after 60", "rebalance off")) {
             cluster.run("cluster set " + setting);
+        }
+    }
+
+    /**
+     * Fills the bounded histories, which the rounds would take hours to fill: each node's events, the transaction
+     * results, and the Raft log, whose first snapshot comes after as many entries. Until they are full, their growth looks like a leak.
+     */
+    void fillHistories() {
+        List<Member> nodes = cluster.nodes().members();
+        int changes = Math.max(EventLog.KEPT, RegistryState.RESULT_WINDOW / nodes.size() + 1);
+        CompletableFuture.allOf(nodes.stream()
+                        .map(node -> CompletableFuture.runAsync(
+                                () -> relabel(node, changes),
+                                Background.shared().executor("relabel")))
+                        .toArray(CompletableFuture[]::new))
+                .join();
+    }
+
+    private void relabel(Member node, int times) {
+        ApiClient api = cluster.nodes().client(node);
+        for (int i = 0; i < times; i++) {
+            api.post("/nodes/" + node.name() + "/labels", Map.of("labels", Map.of("change", Integer.toString(i))));
         }
     }
 
