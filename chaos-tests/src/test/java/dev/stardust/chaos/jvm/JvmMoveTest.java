@@ -8,9 +8,13 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.Breakpoint;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -114,6 +118,40 @@ class JvmMoveTest extends OnThreeHosts {
         migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "the leader node-2 went down or restarted");
         assertEquals(Optional.empty(), picture().goingTo("solo"));
         assertEquals("node-3", user.of("solo", "host"));
+    }
+
+    @Test
+    void aHostThatDiesDuringAMigrationKeepsNoCopyOfTheVolume() throws Exception {
+        String writer = "name: writer, volumes: [{name: own, path: /own, size: 64MiB}], " + PREFERS_HOME;
+        user.with("deploy", "name: writer\nvms: [{" + VM + writer + "}]").ok();
+        shell("writer", "echo kept >/own/note");
+        user.out("node ready node-2");
+        cluster.electLeader("node-1");
+
+        try (Breakpoint beforeCommit = cluster.breakAt("node-2", MigrationOps.RECEIVE_START)) {
+            cluster.client(cluster.member("node-1")).post("/vms/writer/migrate", Map.of("to", "node-2"));
+            await("the target has created the volume", beforeCommit::isReached);
+            cluster.loseHost("node-2");
+        }
+        await("the migration has failed", () -> picture().goingTo("writer").isEmpty());
+        assertRestartDeletesVolume("node-2");
+
+        try (Breakpoint afterCommit = cluster.breakAt("node-2", MigrationOps.RECEIVE_SETTLE)) {
+            cluster.client(cluster.member("node-1")).post("/vms/writer/migrate", Map.of("to", "node-2"));
+            await("the migration is committed", afterCommit::isReached);
+            cluster.loseHost("node-3");
+        }
+        assertRestartDeletesVolume("node-3");
+        user.await("/vms/writer", "state", "running");
+        assertEquals("node-2", user.of("writer", "host"));
+        assertEquals("kept\n", shell("writer", "cat /own/note"));
+    }
+
+    private void assertRestartDeletesVolume(String host) throws Exception {
+        Path copy = DataLayout.volumes(cluster.member(host).data()).resolve("own");
+        assertTrue(Files.exists(copy));
+        cluster.startNode(host);
+        await(host + " has deleted its copy of the volume", () -> Files.notExists(copy));
     }
 
     private Picture picture() {

@@ -5,6 +5,7 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.move.MovedData;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.GuardEntry;
@@ -14,15 +15,19 @@ import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,20 +64,60 @@ public final class InventoryReader {
                                                 now -> Inventory.reclaim(hostId, records, volumes, now))))
                                 .thenCompose(done -> catalog.current()));
         return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
-                        .thenCompose(done -> moved.removeLeftovers(picture, hostId))
                         .thenCompose(done -> host.records())
                         .thenApply(records -> new Read(picture, records)))
-                .thenCompose(read -> machines(workers).thenApply(machines -> {
+                .thenCompose(read -> machines(workers).thenCompose(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
-                    return Inventory.plan(
+                    List<Inventory.Step> steps = Inventory.plan(
                             hostId,
                             read.records(),
                             machines,
                             withoutNamesakes(withoutFailovers(read.picture(), read.records()), read.records(), specs),
                             specs,
                             vm -> LeftBehind.isOn(read.picture(), hostId, vm));
+                    return moved.removeLeftovers(
+                                    read.picture(), hostId, migratedVolumes(read.picture(), read.records(), steps))
+                            .thenApply(done -> steps);
                 }));
+    }
+
+    /**
+     * Returns the writable volumes of the VMs that are discarded because they have migrated away, or because their
+     * migration to this host did not commit. The volumes of any other discarded VM may hold the only copy of their data. A
+     * mirror manages its copies itself.
+     */
+    static Set<String> migratedVolumes(Picture picture, Map<String, VmRecord> records, List<Inventory.Step> steps) {
+        Set<Inventory.Step> planned = new HashSet<>(steps);
+        return records.values().stream()
+                .filter(vm -> planned.contains(new Inventory.Step.Discard(vm.name())))
+                .filter(vm -> hasLeft(picture, vm) || hasNotArrived(picture, vm))
+                .flatMap(vm -> vm.spec().extras().volumes().stream())
+                .filter(mount -> !mount.readOnly())
+                .map(VolumeMount::name)
+                .filter(volume -> picture.volumes().containsKey(volume)
+                        && picture.find(Kind.MIRRORS, volume).isEmpty())
+                .collect(Collectors.toSet());
+    }
+
+    /** A higher epoch alone is no proof, because it can also come from a recovery of the cluster state. */
+    private static boolean hasLeft(Picture picture, VmRecord vm) {
+        return picture.find(Kind.VMS, vm.name())
+                        .filter(entry -> entry.spec().isSameVm(vm.spec()))
+                        .isPresent()
+                && picture.find(Kind.MIGRATIONS, vm.name())
+                        .filter(last -> last.committed() && picture.isAt(vm.name(), last.target(), vm.epoch() + 1))
+                        .isPresent();
+    }
+
+    /** After a reboot, the record of an incoming VM reads as running. */
+    private static boolean hasNotArrived(Picture picture, VmRecord vm) {
+        return vm.state() == VmState.INCOMING
+                || (vm.arrival() != null
+                        && picture.find(Kind.MIGRATIONS, vm.name())
+                                .filter(last -> !last.committed()
+                                        && last.attempt().equals(vm.arrival().attempt()))
+                                .isPresent());
     }
 
     /**

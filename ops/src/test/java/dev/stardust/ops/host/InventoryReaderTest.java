@@ -2,23 +2,31 @@ package dev.stardust.ops.host;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class InventoryReaderTest {
     private static final ResolvedSpec SPEC = new ResolvedSpec(
             "v", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+    private static final ResolvedSpec WRITER =
+            SPEC.withId("1").withVolumes(List.of(new VolumeMount("data", "/data", false, 16)));
     private static final Map<String, Placement> PLACED = Map.of("v", new Placement("a", 1));
 
     private static Map<String, Placement> placements(String idOnHost, String idInCluster) {
@@ -34,6 +42,34 @@ class InventoryReaderTest {
         assertEquals(PLACED, InventoryReader.withoutFailovers(placed, Map.of()));
         assertEquals(Map.of(), InventoryReader.withoutFailovers(due, Map.of()));
         assertEquals(PLACED, InventoryReader.withoutFailovers(due, records));
+    }
+
+    private static Set<String> deletedVolumes(VmRecord vm, long epochOnB, MoveEntry migration) {
+        Picture picture = Picture.EMPTY.with(List.of(
+                Kind.VMS.put("v", VmEntry.builder().spec(WRITER).build()),
+                Kind.PLACEMENTS.put("v", new Placement("b", epochOnB)),
+                Kind.VOLUMES.put("data", new VolumeEntry("b", 16)),
+                migration == null ? Kind.MIGRATIONS.delete("v") : Kind.MIGRATIONS.put("v", migration)));
+        return InventoryReader.migratedVolumes(picture, Map.of("v", vm), List.of(new Inventory.Step.Discard("v")));
+    }
+
+    @Test
+    void aSourceDeletesAVolumeOnlyAfterACommittedMigration() {
+        VmRecord source = VmRecord.of("v", WRITER, 1, VmState.RUNNING, "");
+        MoveEntry committed = new MoveEntry("m", "b", "committed");
+        assertEquals(Set.of("data"), deletedVolumes(source, 2, committed));
+        assertEquals(Set.of(), deletedVolumes(source, 2, null));
+        assertEquals(Set.of(), deletedVolumes(source, 2, new MoveEntry("m", "b", "aborted")));
+        assertEquals(Set.of(), deletedVolumes(source.withSpec(WRITER.withId("earlier")), 2, committed));
+    }
+
+    @Test
+    void aRebootedTargetDeletesAVolumeOnlyIfItsMigrationDidNotCommit() {
+        VmRecord target = VmRecord.incoming("v", WRITER, 2, new VmRecord.Arrival("m", "boot"))
+                .startedFor("m", 2);
+        assertEquals(Set.of("data"), deletedVolumes(target, 1, new MoveEntry("m", "a", "aborted")));
+        assertEquals(Set.of(), deletedVolumes(target, 3, new MoveEntry("m", "a", "committed")));
+        assertEquals(Set.of(), deletedVolumes(target, 3, new MoveEntry("later", "a", "aborted")));
     }
 
     @Test

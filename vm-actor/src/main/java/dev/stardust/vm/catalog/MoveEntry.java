@@ -25,6 +25,11 @@ public record MoveEntry(String attempt, String target, String state) {
         return "volume/" + volume;
     }
 
+    /** Whether the migration has assigned the VM to the target. Internal: not part of the supported API. */
+    public boolean committed() {
+        return "committed".equals(state);
+    }
+
     /** Returns the names that the reservations of a host's VMs and volumes have. */
     static List<String> namesOn(Picture picture, String host) {
         return Stream.concat(

@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -274,21 +275,26 @@ public final class MovedData {
     /**
      * Deletes the copies of volumes that an interrupted move has left on the host that does not own them. Does not block,
      * and logs a failure.
+     *
+     * @param migrated the volumes that live migrations have left behind, which have no {@link MoveMark}
      */
-    public CompletionStage<Void> removeLeftovers(Picture picture, String self) {
-        return host.blocking().run(() -> removeLeftoverVolumes(picture, self)).exceptionally(failure -> {
-            LOG.warn("cannot clean up after an interrupted move of a volume: {}", Causes.text(failure));
-            return null;
-        });
+    public CompletionStage<Void> removeLeftovers(Picture picture, String self, Set<String> migrated) {
+        return host.blocking()
+                .run(() -> removeLeftoverVolumes(picture, self, migrated))
+                .exceptionally(failure -> {
+                    LOG.warn("cannot clean up after an interrupted move of a volume: {}", Causes.text(failure));
+                    return null;
+                });
     }
 
-    private void removeLeftoverVolumes(Picture picture, String self) throws IOException {
+    private void removeLeftoverVolumes(Picture picture, String self, Set<String> migrated) throws IOException {
         HostVolumes volumes = host.disks().volumes();
         for (String volume : volumes.names()) {
             Path directory = volumes.folder(volume);
             boolean stays = OfflineMove.isOn(picture, volume, self)
                     || OfflineMove.hasFailedOver(picture, self, picture.usersOf(volume));
-            if (MoveMark.INCOMPLETE.isSet(directory) || (MoveMark.MOVING.isSet(directory) && !stays)) {
+            boolean moved = MoveMark.MOVING.isSet(directory) || migrated.contains(volume);
+            if (MoveMark.INCOMPLETE.isSet(directory) || (moved && !stays)) {
                 volumes.delete(volume);
             } else {
                 MoveMark.clearIfOwned(picture, volume, self, directory);
