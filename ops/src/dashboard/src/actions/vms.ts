@@ -70,7 +70,9 @@ async function shutDown(vm: string): Promise<undefined> {
   const details = await get("/vms/{vm}", { vm });
   const suspended = details.state === "paused" || details.state === "sleeping";
   const time = details.stopTimeoutS ?? GRACE_S;
-  if ((details.ready || suspended) && time > 0) {
+  // Just after a migration or a node restart, a guest is not ready because its agent is still reconnecting.
+  const mayReconnect = details.guestAgent && (details.state === "running" || details.state === "outgoing");
+  if ((details.ready || mayReconnect || suspended) && time > 0) {
     const exists = async () => (await get("/overview", { vm: [vm] })).vms[0];
     try {
       await post("/vms/{vm}/shut-down", { vm, time });

@@ -147,6 +147,15 @@ class JvmMoveTest extends OnThreeHosts {
         assertEquals("kept\n", shell("writer", "cat /own/note"));
     }
 
+    @Test
+    void aStopJustAfterAMigrationFlushesTheGuest() throws Exception {
+        user.out(RUN + "hasty --host node-3 app");
+        shell("hasty", "echo unflushed >/note");
+        user.out("migrate hasty --to node-1");
+        user.out("restart hasty");
+        assertEquals("unflushed\n", shell("hasty", "cat /note"));
+    }
+
     private void assertRestartDeletesVolume(String host) throws Exception {
         Path copy = DataLayout.volumes(cluster.member(host).data()).resolve("own");
         assertTrue(Files.exists(copy));

@@ -270,6 +270,7 @@ public final class Vms {
      * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are
      *     none
      * @param restartPending true if it has stopped and its restart policy will start it again; else missing
+     * @param guestAgent true if the VM starts with the guest agent, even if the agent is not ready; else missing
      * @param membership missing if it is not on the cluster network
      */
     public record Details(
@@ -286,6 +287,7 @@ public final class Vms {
             List<String> drift,
             @JsonUnwrapped VmSettings settings,
             Boolean restartPending,
+            Boolean guestAgent,
             @JsonUnwrapped Networks.Membership membership) {
         /** Details without further settings. */
         public Details(
@@ -312,6 +314,7 @@ public final class Vms {
                     maxMemoryMib,
                     sockets,
                     drift,
+                    null,
                     null,
                     null,
                     null);

@@ -70,6 +70,7 @@ public final class VmViews {
                 status == null ? null : entry.drift(),
                 VmSettingsView.of(entry),
                 restartPending ? true : null,
+                entry.spec().linux() != null ? true : null,
                 NetworkMember.find(picture, vm)
                         .map(joined -> NetworkViews.membership(joined, refused))
                         .orElse(null));

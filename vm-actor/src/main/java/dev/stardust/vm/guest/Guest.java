@@ -57,6 +57,10 @@ final class Guest {
         }
     }
 
+    boolean isReconnecting() {
+        return agent == null && postponed == null && spec.linux() != null;
+    }
+
     void disconnected() {
         agent = null;
         check = null;

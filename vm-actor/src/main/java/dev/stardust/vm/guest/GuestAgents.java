@@ -18,9 +18,11 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -41,6 +43,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class GuestAgents {
     private static final Logger LOG = LoggerFactory.getLogger(GuestAgents.class);
+
+    /** Long enough for a second attempt after an unanswered one. */
+    private static final long RECONNECT_TIMEOUT_MS = 15_000;
 
     /** Receives guest events. Called on the event loop, so it must not block. */
     public interface Listener {
@@ -75,6 +80,7 @@ public final class GuestAgents {
 
     // Confined to the event loop.
     private final Map<String, Guest> guests = new HashMap<>();
+    private final Set<String> booting = new HashSet<>();
     private final AgentWaiters waiters = new AgentWaiters();
     private Listener listener = new Listener() {
         @Override
@@ -131,6 +137,15 @@ public final class GuestAgents {
         loop.execute(() -> listener = told);
     }
 
+    /** Notes that a VM starts on this host. Its guest counts as booting until its agent is up. */
+    public void vmStarting(String vm) {
+        loop.execute(() -> booting.add(vm));
+    }
+
+    public CompletionStage<Boolean> isBooting(String vm) {
+        return CompletableFuture.supplyAsync(() -> booting.contains(vm), loop);
+    }
+
     /**
      * Starts to manage the agent of a running VM. A repeated call updates its spec and reports its status again.
      *
@@ -159,6 +174,7 @@ public final class GuestAgents {
      */
     public void vmStopped(String vm, String why) {
         loop.execute(() -> {
+            booting.remove(vm);
             Guest guest = guests.remove(vm);
             if (guest != null && guest.agent != null) {
                 guest.agent.close();
@@ -195,22 +211,23 @@ public final class GuestAgents {
 
     /**
      * Asks a guest to shut down. Completes when the shutdown has begun, and fails if no agent is connected.
+     * After a migration or a node restart, it first waits for the agent to reconnect.
      *
      * @param patienceS grace period for the main command in seconds, or null for the VM's own setting
      */
     public CompletionStage<Void> shutDown(String vm, Integer patienceS) {
-        CompletableFuture<GuestSetup> setup = new CompletableFuture<>();
-        loop.execute(() -> {
-            Guest guest = guests.get(vm);
-            Workload workload = guest == null ? null : guest.spec.workload();
-            setup.complete(workload == null ? GuestSetup.NONE : workload.guest());
-        });
-        return connected(vm)
-                .thenCombine(
-                        setup,
-                        (agent, guest) ->
-                                agent.shutDown(patienceS == null ? guest.patienceS() : patienceS, guest.signal()))
-                .thenCompose(asked -> asked);
+        return CompletableFuture.completedStage(vm)
+                .thenComposeAsync(
+                        name -> {
+                            Guest guest = guests.get(name);
+                            Workload workload = guest == null ? null : guest.spec.workload();
+                            GuestSetup setup = workload == null ? GuestSetup.NONE : workload.guest();
+                            boolean reconnects = guest != null && guest.isReconnecting() && !booting.contains(name);
+                            return (reconnects ? agent(name, false, RECONNECT_TIMEOUT_MS) : connected(name))
+                                    .thenCompose(agent -> agent.shutDown(
+                                            patienceS == null ? setup.patienceS() : patienceS, setup.signal()));
+                        },
+                        loop);
     }
 
     /** Fails if the start of a main command with these secret files would fail. */
@@ -534,6 +551,7 @@ public final class GuestAgents {
             waiters.fail(guest.vm, true, new IOException("VM " + guest.vm + " has no main command"));
         }
         if (guest.supervisor.isUp() && guest.postponed == null) {
+            booting.remove(guest.vm);
             waiters.take(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
             if (guest.workloadKnown) {
                 waiters.take(guest.vm, true).forEach(waiter -> waiter.complete(guest.agent));

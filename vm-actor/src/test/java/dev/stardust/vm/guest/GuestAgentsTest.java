@@ -30,6 +30,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -153,6 +154,27 @@ public class GuestAgentsTest {
                     agent.asked());
             agent.end(0);
             assertEquals("0 the command exited with code 0", next(ends));
+        }
+    }
+
+    @Test
+    void aShutdownWaitsForTheAgentOnlyIfTheGuestHasBooted() throws Exception {
+        ResolvedSpec spec = spec(workload(Map.of(), null));
+        guests.agents().vmStarting("web");
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        Future<Void> refused = guests.agents().shutDown("web", null).toCompletableFuture();
+        assertEquals(
+                "no guest agent responds in VM web",
+                assertThrows(ExecutionException.class, () -> refused.get(LIMIT_S, TimeUnit.SECONDS))
+                        .getCause()
+                        .getMessage());
+        guests.agents().vmStopped("web", "it has migrated");
+
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        Future<Void> asked = guests.agents().shutDown("web", null).toCompletableFuture();
+        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+            asked.get(LIMIT_S, TimeUnit.SECONDS);
+            assertTrue(agent.asked().contains("shut down"));
         }
     }
 

@@ -108,31 +108,30 @@ public final class LifecycleCommands {
             // The host resumes a paused or sleeping guest in order to shut it down.
             boolean suspended =
                     Set.of("paused", "sleeping").contains(there.path("state").asText());
-            if (there.path("ready").asBoolean() || suspended) {
-                shutDown(
-                        client,
-                        vm,
-                        suspended,
-                        timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS);
-            } else if (timeS == null || timeS <= 0 || !pressed(client, vm)) {
+            boolean ready = there.path("ready").asBoolean() || suspended;
+            // Just after a migration or a node restart, a guest is not ready because its agent is still reconnecting.
+            boolean mayReconnect = there.path("guestAgent").asBoolean()
+                    && Set.of("running", "outgoing")
+                            .contains(there.path("state").asText());
+            int limitS = timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS;
+            boolean asked = (ready || mayReconnect) && limitS > 0 && shutDown(client, vm, suspended, limitS);
+            if (ready || asked || timeS == null || timeS <= 0 || !pressed(client, vm)) {
                 client.ask(Vms.STOP, null, vm);
             }
         }
 
-        /** Shuts the guest down through its agent, then stops the VM whether or not that worked. */
-        private static void shutDown(ApiClient client, String vm, boolean suspended, int limitS) {
-            if (limitS > 0) {
-                try {
-                    client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
-                    endsWithin(client, vm, limitS + SHUTDOWN_GRACE_S);
-                } catch (CliException e) {
-                    if (suspended && e.exitCode() != CliException.REFUSED) {
-                        throw e; // The guest could not resume, and its memory may hold unwritten data.
-                    }
-                    // The agent has just gone away. Stop the VM like one without an agent.
+        /** Shuts the guest down through its agent, and waits for that. Returns false if no agent responds. */
+        private static boolean shutDown(ApiClient client, String vm, boolean suspended, int limitS) {
+            try {
+                client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
+                endsWithin(client, vm, limitS + SHUTDOWN_GRACE_S);
+                return true;
+            } catch (CliException e) {
+                if (suspended && e.exitCode() != CliException.REFUSED) {
+                    throw e; // The guest could not resume, and its memory may hold unwritten data.
                 }
+                return false;
             }
-            client.ask(Vms.STOP, null, vm);
         }
 
         private boolean pressed(ApiClient client, String vm) {

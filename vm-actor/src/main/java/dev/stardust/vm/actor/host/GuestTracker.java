@@ -206,6 +206,7 @@ final class GuestTracker {
             views.computeIfPresent(
                     vm, (name, last) -> new GuestView(false, last.health(), last.started(), last.problem()));
         } else if (view.in(VmState.STARTING)) {
+            guests.agents().vmStarting(vm);
             commandEnds.remove(vm);
             signals.remove(vm);
             views.remove(vm);

@@ -12,7 +12,9 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.lifecycle.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -214,9 +216,7 @@ public record LifecycleOperations(VmContext vm) {
             // First, since the guest may power off before the request returns.
             transitions().shutdownRequested(Objects.requireNonNullElse(request.patienceS(), 0), request.cause());
         }
-        CompletionStage<Void> asked = button
-                ? machine.pressPowerButton()
-                : vm.services.guests().agents().shutDown(vm.name, request.patienceS());
+        CompletionStage<Void> asked = button ? machine.pressPowerButton() : askAgent(request.patienceS());
         asked.whenComplete((done, failure) -> {
             if (failure != null && machine != null) {
                 vm.self.tell(new VmCommand.Run(transitions()::shutdownRefused));
@@ -227,6 +227,15 @@ public record LifecycleOperations(VmContext vm) {
                                     ? VmReply.done(vm.name)
                                     : VmReply.failed(vm.name, ErrorCode.REFUSED, Causes.text(failure)));
         });
+    }
+
+    /** Refuses while the guest boots, because the request could become part of its cached boot. */
+    private CompletionStage<Void> askAgent(Integer patienceS) {
+        GuestAgents agents = vm.services.guests().agents();
+        return agents.isBooting(vm.name)
+                .thenCompose(booting -> booting
+                        ? CompletableFuture.failedStage(new IOException("no guest agent responds in VM " + vm.name))
+                        : agents.shutDown(vm.name, patienceS));
     }
 
     public void reset(ResetVm request) {
