@@ -289,6 +289,40 @@ public final class Vms {
             Boolean restartPending,
             Boolean guestAgent,
             @JsonUnwrapped Networks.Membership membership) {
+        /** Details of a VM without the guest agent. */
+        public Details(
+                Vm vm,
+                Made made,
+                Boolean remove,
+                String id,
+                Integer revision,
+                Boolean upToDate,
+                List<String> outdated,
+                Integer maxCpus,
+                Integer maxMemoryMib,
+                List<CpuSocket> sockets,
+                List<String> drift,
+                VmSettings settings,
+                Boolean restartPending,
+                Networks.Membership membership) {
+            this(
+                    vm,
+                    made,
+                    remove,
+                    id,
+                    revision,
+                    upToDate,
+                    outdated,
+                    maxCpus,
+                    maxMemoryMib,
+                    sockets,
+                    drift,
+                    settings,
+                    restartPending,
+                    null,
+                    membership);
+        }
+
         /** Details without further settings. */
         public Details(
                 Vm vm,
@@ -314,7 +348,6 @@ public final class Vms {
                     maxMemoryMib,
                     sockets,
                     drift,
-                    null,
                     null,
                     null,
                     null);
