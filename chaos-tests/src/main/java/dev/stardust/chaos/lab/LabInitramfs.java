@@ -68,6 +68,7 @@ final class LabInitramfs {
             List<String> order = linux.modules().loadOrder(needed);
             modules(out, order);
             out.file("m/order", text(String.join("\n", order) + "\n"));
+            out.program("bin/load-modules", resource("load-modules.sh"));
         }
     }
 
@@ -96,9 +97,7 @@ final class LabInitramfs {
     private static byte[] program(Path folder, String name) throws IOException {
         Path source = folder.resolve(name + ".c");
         Path program = folder.resolve(name);
-        try (InputStream text = LabInitramfs.class.getResourceAsStream(name + ".c")) {
-            Files.write(source, text.readAllBytes());
-        }
+        Files.write(source, resource(name + ".c"));
         External.run(
                 BUILD_TIMEOUT_S,
                 List.of(
@@ -121,10 +120,14 @@ final class LabInitramfs {
         }
         out.program("bin/busybox", Files.readAllBytes(linux.busybox()));
         out.link("bin/sh", "busybox");
-        try (InputStream script = LabInitramfs.class.getResourceAsStream(init)) {
-            out.program("init", script.readAllBytes());
-        }
+        out.program("init", resource(init));
         return out;
+    }
+
+    private static byte[] resource(String name) throws IOException {
+        try (InputStream in = LabInitramfs.class.getResourceAsStream(name)) {
+            return in.readAllBytes();
+        }
     }
 
     private void modules(CpioWriter out, List<String> names) throws IOException {

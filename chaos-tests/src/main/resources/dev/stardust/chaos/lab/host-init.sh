@@ -6,9 +6,7 @@ set -e
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t devtmpfs dev /dev
-while read -r module; do
-	insmod "/m/$module.ko"
-done </m/order
+load-modules
 ip link set lo up
 ip link set eth0 up
 ip address add 10.0.2.15/24 dev eth0

@@ -4,9 +4,7 @@
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t devtmpfs dev /dev
-while read -r module; do
-	insmod "/m/$module.ko" || echo "lab: cannot load $module"
-done </m/order
+load-modules
 ip link set lo up
 
 # The host's files are read-only. Writes go to an overlay in memory and are discarded.

@@ -11,9 +11,7 @@ mount -t tmpfs run /run
 
 since_boot() { cut -d' ' -f1 /proc/uptime; }
 
-while read -r module; do
-	insmod "/m/$module.ko" || echo "lab: cannot load $module"
-done </m/order
+load-modules
 mount -t ext4 -o ro /dev/vda /base
 mount -t ext4 -o ro /dev/vdb /work
 ln -s /base/lib /lib64
