@@ -235,7 +235,8 @@ class UpkeepTest {
                 Operator.LIMIT_MS,
                 () -> !Files.exists(frozen.vmFolder("web")));
         operator.await("/vms/pet", "workerPid", other);
-        assertEquals("running", operator.of("pet", "state"));
+        // The state is unknown again while the woken node restarts its actor system.
+        operator.await("/vms/pet", "state", "running");
         operator.out("deployment rm --force fence");
     }
 }
