@@ -80,12 +80,14 @@ test_all() {
   fi
   timed "Linux on the VMM" test_part linux -Dordinary.tests.none=true -Dvmm.tests.none=true || status=1
   timed "modules" test_part unit || status=1
+  maven+=(-Dlinux.tests.none=true)
+  # These mostly wait, and their leases outlast a busy machine.
+  timed "clusters in one JVM" test_part jvm || status=1
   stage "waiting for the second lane"
   wait "$lane" || status=1
   grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
   # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
-  maven+=(-Dlinux.tests.none=true)
-  timed "nodes, clusters and commands" test_part chaos || status=1
+  timed "nodes, clusters and commands" test_part chaos-without-jvm || status=1
   # These kill hosts and wait for the cluster to recover, which other clusters would delay.
   timed "tests that run alone" test_part chaos -Dordinary.tests.none=true -Dalone.tests.none=false || status=1
   if [ -n "$lint" ]; then
@@ -133,6 +135,8 @@ test_part() { # name, further options of Maven
     linux-portable) part+=(-pl chaos-tests -am -Dtest='dev.stardust.chaos.linux.**') ;;
     linux) part+=(-pl chaos-tests -am -Dtest=LinuxTest) ;;
     chaos) part+=(-pl chaos-tests -am -Dtest='dev.stardust.chaos.**') ;;
+    jvm) part+=(-pl chaos-tests -am -Dtest='dev.stardust.chaos.jvm.**') ;;
+    chaos-without-jvm) part+=(-pl chaos-tests -am -Dtest='dev.stardust.chaos.**,!dev.stardust.chaos.jvm.**') ;;
     *)
       if [[ " $modules " == *" $1 "* ]]; then
         part+=(-pl "$1" -am -Dtest="$(module_tests "$1")")

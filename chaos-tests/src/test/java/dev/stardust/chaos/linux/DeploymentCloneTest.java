@@ -15,9 +15,6 @@ import org.junit.jupiter.api.Timeout;
 @Tag("linux-portable")
 @Timeout(900)
 class DeploymentCloneTest {
-    private static final String PAGE =
-            "timeout 20 busybox wget -qO- " + NetworkHosts.PUBLIC + "1 2>/dev/null || echo refused";
-
     @Test
     void cloneAndRestoreKeepTheConnectionsBetweenVms() throws Exception {
         try (NetworkHosts hosts = new NetworkHosts(6)) {
@@ -39,12 +36,11 @@ class DeploymentCloneTest {
             assertEquals("original\n", hosts.on("node-2", "timeout 30 busybox nc 127.0.0.1 8080 </dev/null"));
             String names = "for to in a bank-a " + user.of("bank-a", "address") + "; do nc $to 80 </dev/null; done";
             assertEquals("clone\nclone\nclone\n", user.shell("pr-b", names));
-            assertEquals(
-                    "refused\n",
-                    user.shell(
-                            "pr-b", "nc " + user.of("pr-a", "address") + " 80 </dev/null 2>/dev/null || echo refused"));
-            assertEquals("refused\n", user.shell("pr-b", PAGE));
-            assertEquals(NetworkHosts.PAGE + "\n", user.shell("bank-b", PAGE));
+            assertEquals(NetworkHosts.PAGE + "\n", user.shell("bank-b", "wget -qO- " + NetworkHosts.PUBLIC + "1"));
+            // Prints the reachable targets. Packets to the others are dropped, so only the timeout ends the attempt.
+            String attempts = "for to in a " + user.of("pr-a", "address") + " " + NetworkHosts.PUBLIC + "1;"
+                    + " do (nc -w 8 $to 80 -e true 2>/dev/null && echo $to) & done; wait";
+            assertEquals("a\n", user.shell("pr-b", attempts));
             assertFalse(user.with("deploy --name pr", Bank.FILE).ok().err().contains("restart"));
 
             user.out("deployment restore bank bank@1 --forget");
