@@ -81,7 +81,7 @@ test_all() {
   timed "Linux on the VMM" test_part linux -Dordinary.tests.none=true -Dvmm.tests.none=true || status=1
   timed "modules" test_part unit || status=1
   maven+=(-Dlinux.tests.none=true)
-  # These mostly wait, and their leases outlast a busy machine.
+  # The clusters in one JVM mostly wait, and their 120 s leases do not expire on a busy machine.
   timed "clusters in one JVM" test_part jvm || status=1
   stage "waiting for the second lane"
   wait "$lane" || status=1

@@ -2,9 +2,17 @@
 # shellcheck shell=dash
 # Loads the kernel modules of a lab machine.
 
-# The kernel corrects its estimate of the TSC's frequency a second after the boot, and then switches to this clock
-# source. KVM keeps the frequency that it finds when it is loaded. With the estimate, its guests' timers can stall.
-until grep -qx tsc /sys/devices/system/clocksource/clocksource0/current_clocksource; do
+# About a second after the boot, the kernel refines the TSC's frequency and switches the clock source from tsc-early to
+# tsc. KVM reads the frequency once, when it is loaded. If KVM loads earlier, guest timers can stall.
+# The switch never happens if the kernel could not calibrate the TSC.
+clock=/sys/devices/system/clocksource/clocksource0/current_clocksource
+polls=0
+until grep -qx tsc "$clock"; do
+	polls=$((polls + 1))
+	if [ "$polls" -gt 100 ]; then
+		echo "lab: the clock source is $(cat "$clock") instead of tsc, so guest timers may stall"
+		break
+	fi
 	sleep 0.1
 done
 status=0

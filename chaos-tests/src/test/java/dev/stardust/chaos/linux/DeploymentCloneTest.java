@@ -36,7 +36,8 @@ class DeploymentCloneTest {
             assertEquals("original\n", hosts.on("node-2", "timeout 30 busybox nc 127.0.0.1 8080 </dev/null"));
             String names = "for to in a bank-a " + user.of("bank-a", "address") + "; do nc $to 80 </dev/null; done";
             assertEquals("clone\nclone\nclone\n", user.shell("pr-b", names));
-            assertEquals(NetworkHosts.PAGE + "\n", user.shell("bank-b", "wget -qO- " + NetworkHosts.PUBLIC + "1"));
+            String download = "timeout 20 busybox wget -qO- " + NetworkHosts.PUBLIC + "1";
+            assertEquals(NetworkHosts.PAGE + "\n", user.shell("bank-b", download));
             // Prints the reachable targets. Packets to the others are dropped, so only the timeout ends the attempt.
             String attempts = "for to in a " + user.of("pr-a", "address") + " " + NetworkHosts.PUBLIC + "1;"
                     + " do (nc -w 8 $to 80 -e true 2>/dev/null && echo $to) & done; wait";
