@@ -250,6 +250,8 @@ class KvmMachineTest {
         copy.putBytes(0, memory, 0, size);
         DirtyBitmap dirty = DirtyBitmap.forBytes(size);
         for (int round = 0; round <= 300; round++) {
+            long before = counter(machine, 0);
+            await("writing", () -> counter(machine, 0) > before);
             if (round == 300) {
                 get(machine.pause());
             }
@@ -259,7 +261,6 @@ class KvmMachineTest {
             }
             dirty.clear();
         }
-        assertTrue(counter(machine, 0) > 10, "the guest did nothing");
         for (int page = 0; page < size >> 12; page++) {
             for (int at = page << 12; at < (page + 1) << 12; at += Long.BYTES) {
                 assertEquals(memory.getLong(at), copy.getLong(at), "page " + page);
