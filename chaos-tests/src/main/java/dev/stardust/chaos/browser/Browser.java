@@ -145,10 +145,15 @@ public final class Browser implements AutoCloseable {
         return send("POST", "/goog/cdp/execute", Map.of("cmd", command, "params", parameters));
     }
 
-    /** Returns the first element that matches the CSS selector and contains the text, or a null node. */
+    /**
+     * Returns the first element that matches the CSS selector and contains the text, or a null node. A dialog exists
+     * shortly before it opens, and is ignored until then.
+     */
     private JsonNode find(String selector, String text) {
         return script(
-                "return [...document.querySelectorAll(arguments[0])].find(e => e.textContent.includes(arguments[1])) ?? null",
+                """
+                return [...document.querySelectorAll(arguments[0])]
+                    .find(e => e.textContent.includes(arguments[1]) && !e.closest('dialog:not([open])')) ?? null""",
                 selector,
                 text);
     }
@@ -167,7 +172,9 @@ public final class Browser implements AutoCloseable {
     }
 
     public void awaitNone(String selector) {
-        await("no " + selector + " is left", LIMIT_MS, () -> !has(selector, ""));
+        String absent = "return !document.querySelector(arguments[0])";
+        await("no " + selector + " is left", LIMIT_MS, () -> script(absent, selector)
+                .asBoolean());
     }
 
     public void await(String what, int limitMs, BooleanSupplier condition) {
