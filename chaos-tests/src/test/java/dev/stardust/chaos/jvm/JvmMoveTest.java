@@ -17,7 +17,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -116,7 +115,7 @@ class JvmMoveTest extends OnThreeHosts {
         cluster.loseHost("node-2");
 
         migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "the leader node-2 went down or restarted");
-        assertEquals(Optional.empty(), picture().goingTo("solo"));
+        await("the reservation is released", () -> picture().goingTo("solo").isEmpty());
         assertEquals("node-3", user.of("solo", "host"));
     }
 

@@ -66,6 +66,14 @@ class MoveAnythingTest {
         assertEquals(0, all.get(all.size() - 1).errors());
     }
 
+    private String drainPlan() {
+        try {
+            return user.out("drain node-2 --dry-run");
+        } catch (Exception e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
     private void startGuest(String vm) throws Exception {
         String args = "fill_mib=16 random_pct=100 rate_mibs=0 disk_read=0 hb_ms=200";
         cli().run("run", "--name", vm, "--memory", "128MiB", "--host", "node-2", "--args", args)
@@ -98,9 +106,13 @@ class MoveAnythingTest {
 
             user.type("volume move shared").refused(4, "attached to reader-1, reader-2");
             user.type("migrate reader-1 --post-copy").refused(6, "Omit --post-copy");
-            String plan = user.out("drain node-2 --dry-run");
+            String measured = "vm +running +live +node-1 +\\d\\d(\\.\\d)? MiB .*";
+            LocalCluster.await("node-2 has reported the memory in use", Operator.LIMIT_MS, () -> drainPlan()
+                    .lines()
+                    .anyMatch(shown -> shown.matches(measured)));
+            String plan = drainPlan();
             for (String line : List.of(
-                    "vm +running +live +node-1 +\\d\\d(\\.\\d)? MiB .*",
+                    measured,
                     "vm +stopped +offline +node-1 .* MiB .*",
                     "vm +reader-2 +restart +node-1 .*",
                     "volume +unused +offline +node-1 .*")) {
