@@ -10,6 +10,8 @@ import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -226,17 +228,29 @@ class UpkeepTest {
             operator.type("prune").refused(6, "node-3", "garbage collection needs all hosts");
             assertTrue(operator.out("drain node-3").contains("pet stays: host node-3 "));
             operator.out("node ready node-3");
+            awaitLogged(folder.resolve("nodes.log"), "its host's lease has ended");
         } finally {
             Operator.signal("CONT", LocalCluster.nodeProcesses(frozen));
         }
+        // The downed actor system may still respond for a second, and requests are lost when it ends.
+        awaitLogged(frozen.data().resolve("node.log"), "downed or quarantined; starting a new one");
         operator.await("/snapshots", "", "left behind on node-3");
         LocalCluster.await(
                 "node-3 has deleted the old disk of web",
                 Operator.LIMIT_MS,
                 () -> !Files.exists(frozen.vmFolder("web")));
         operator.await("/vms/pet", "workerPid", other);
-        // The state is unknown again while the woken node restarts its actor system.
         operator.await("/vms/pet", "state", "running");
         operator.out("deployment rm --force fence");
+    }
+
+    private static void awaitLogged(Path log, String text) {
+        LocalCluster.await(log + " contains '" + text + "'", Operator.LIMIT_MS, () -> {
+            try {
+                return Files.readString(log, StandardCharsets.ISO_8859_1).contains(text);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
     }
 }
