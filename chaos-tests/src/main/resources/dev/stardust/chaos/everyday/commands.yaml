@@ -83,9 +83,7 @@ rows:
   - type: $it logs --since 1h web
     out: "one\ntwo\n"
   - type: $it logs --timestamps web | wc -l
-    out: "0\n"
-    err: --timestamps
-    podman: {out: "2\n", err: "", why: "`logs`"}
+    out: "2\n"
   - type: $it ps -q | wc -l
     out: "1\n"
   - type: $it ps --format '{{.Names}}'
