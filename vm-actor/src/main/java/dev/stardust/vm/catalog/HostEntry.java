@@ -123,6 +123,9 @@ public record HostEntry(
     /** Adds snapshots and clones of whole deployments. Internal: not part of the supported API. */
     public static final int CLONES_LEVEL = 24;
 
+    /** Adds the settings and records with which the defaults of 0.5 prevent the loss and the leak of data. */
+    public static final int SAFE_DEFAULTS_LEVEL = 25;
+
     /** The most volumes and host directories of a VM below {@link #SERVICES_LEVEL}. */
     private static final int FORMER_MOUNTS = 8;
 
@@ -130,7 +133,7 @@ public record HostEntry(
     public static final int FORMER_VOLUME_MIB = 256 << 10;
 
     /** The feature level of this version. */
-    public static final int LEVEL = CLONES_LEVEL;
+    public static final int LEVEL = SAFE_DEFAULTS_LEVEL;
 
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
