@@ -14,14 +14,19 @@ final class ServiceBinds {
 
     private final Translation translation;
     private final Project project;
-    private final StorageUses uses;
+    private final BindUses uses;
     private final ServiceFiles files;
 
-    ServiceBinds(Translation translation, StorageUses uses, ServiceFiles files) {
+    ServiceBinds(Translation translation, ServiceFiles files) {
         this.translation = translation;
-        this.uses = uses;
+        uses = new BindUses(translation);
         this.files = files;
         project = translation.project;
+        uses.unknownKept()
+                .forEach(path -> project.findings.warn(
+                        project.root.at,
+                        "--keep-bind",
+                        "has no effect: no service binds the directory " + project.shown(path)));
     }
 
     void add(Value vm, String service, Value mount, boolean readOnly) {

@@ -22,12 +22,7 @@ final class ServiceMounts {
         findings = project.findings;
         uses = new StorageUses(translation);
         files = new ServiceFiles(translation);
-        binds = new ServiceBinds(translation, uses, files);
-        uses.unknownKept()
-                .forEach(path -> findings.warn(
-                        project.root.at,
-                        "--keep-bind",
-                        "has no effect: no service binds the directory " + project.shown(path)));
+        binds = new ServiceBinds(translation, files);
     }
 
     void addTo(Value vm, String name) {
